@@ -31,14 +31,14 @@ func (t *Table) moveAside(ctx context.Context, account string, entry outbox.Entr
 }
 
 const findSetAside = `
-	SELECT found.* FROM unnest($2::text[]) AS asked (id), LATERAL (
+	SELECT found.*, (` + awaitStandby + `) FROM unnest($2::text[]) AS asked (id), LATERAL (
 		SELECT id, line FROM line_set_aside WHERE account = $1 AND id = asked.id AND line IS NOT NULL OFFSET 0
 	) AS found`
 
 func scanSetAside(row pgx.CollectableRow) (outbox.Entry[Line], error) {
 	var entry outbox.Entry[Line]
 	var line []byte
-	if err := row.Scan(&entry.ID, &line); err != nil {
+	if err := row.Scan(&entry.ID, &line, nil); err != nil {
 		return entry, err
 	}
 

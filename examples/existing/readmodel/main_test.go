@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -120,4 +121,16 @@ func sweep(t *testing.T, table *Table, account string) int {
 	failed, err := Write.Provide(table).Resume(t.Context(), account)
 	assert.Must(t, err)
 	return len(failed)
+}
+
+// nameOf returns the name of the kind and the schema of a table from newTable.
+func nameOf(table *Table) string { return table.pool.Config().ConnConfig.RuntimeParams["search_path"] }
+
+func until(t *testing.T, holds func() bool) {
+	t.Helper()
+	for start := time.Now(); !holds(); time.Sleep(5 * time.Millisecond) {
+		if time.Since(start) > time.Minute {
+			t.Fatal("the condition has not held for a minute")
+		}
+	}
 }

@@ -33,9 +33,9 @@ func (t *Table) Erase(ctx context.Context, account string) error {
 	batch.Queue(`DELETE FROM line_set_aside WHERE account = $1`, account)
 	batch.Queue(`DELETE FROM line WHERE account = $1`, account)
 
-	// A long history may need more than the timeout of send.
-	if err := t.pool.SendBatch(ctx, batch).Close(); err != nil {
-		return classify(err)
+	// A long history may need more than requestTimeout.
+	if err := t.write(ctx, batch); err != nil {
+		return err
 	}
 
 	record, err := t.records.Read(ctx, account)

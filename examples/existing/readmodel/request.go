@@ -32,11 +32,43 @@ func newBatch() *pgx.Batch {
 	return batch
 }
 
-func (t *Table) send(ctx context.Context, batch *pgx.Batch) error {
+// awaitStandby makes the commit of its transaction wait for the synchronous standby, if there is one.
+//
+// A line whose own wait was interrupted is visible, although a failover would lose it. A request that only finds or skips
+// that line writes nothing, so it would not wait. This statement writes a message to the WAL, which needs no lock and no
+// privilege. As a column of a query it runs once, and only if the query returns a row.
+const awaitStandby = `SELECT pg_logical_emit_message(true, 'readmodel', '') WHERE current_setting('synchronous_standby_names') <> ''`
+
+// read sends a request that changes no table.
+func (t *Table) read(ctx context.Context, batch *pgx.Batch) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 
-	return classify(t.pool.SendBatch(ctx, batch).Close())
+	return t.send(ctx, batch)
+}
+
+// write sends a request that may change a table. It never takes the last quarter of the pool, so that Find and the
+// commits of records go on while writes wait for a lock, as they do during CREATE INDEX.
+func (t *Table) write(ctx context.Context, batch *pgx.Batch) error {
+	select {
+	case t.writing <- struct{}{}:
+		defer func() { <-t.writing }()
+	case <-ctx.Done():
+		return fmt.Errorf("waiting for other writes of lines: %w", ctx.Err())
+	}
+
+	batch.Queue(awaitStandby)
+	return t.send(ctx, batch)
+}
+
+func (t *Table) send(ctx context.Context, batch *pgx.Batch) error {
+	if err := t.pool.SendBatch(ctx, batch).Close(); err != nil {
+		return classify(err)
+	}
+
+	// Once ctx has ended, the pool may have sent a cancel request. The server then stops waiting for the standby, and
+	// reports success. pg_cancel_backend does the same unnoticed, so stop such a session with pg_terminate_backend.
+	return ctx.Err()
 }
 
 // classify marks the server's rejection of a value as permanent, and removes the values that its messages may quote.
@@ -90,15 +122,18 @@ func failIf(cause error) func(pgx.Row) error {
 	}
 }
 
-// exec runs one statement as a request, and returns how many rows it has changed.
+// exec runs one statement as a write, and returns how many rows it has changed.
 func (t *Table) exec(ctx context.Context, sql string, args ...any) (changed int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+
 	batch := newBatch()
 	batch.Queue(sql, args...).Exec(func(tag pgconn.CommandTag) error {
 		changed = tag.RowsAffected()
 		return nil
 	})
 
-	if err := t.send(ctx, batch); err != nil {
+	if err := t.write(ctx, batch); err != nil {
 		return 0, err
 	}
 	return changed, nil

@@ -2,6 +2,7 @@ package readmodel
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"time"
 
@@ -15,18 +16,35 @@ import (
 )
 
 // Table keeps the records in a bundled store, and the rows in the tables of schema.sql. It is safe for concurrent use.
-// Read the rows with [Table.Statement] or SQL: the Rows method of the Store does not see them.
+// Read the rows with [Table.Statement] or SQL.
 type Table struct {
-	*outbox.Store[Line] // It has Get, Swap and PendingKeys.
+	recordRequests
 
 	records durable.Engine
 	pool    *pgxpool.Pool
+	writing chan struct{} // It has an element for each write in flight: see write.
 }
 
-// NewTable returns a table on a new kind of records. pool must connect to the primary, with PostgreSQL's default
-// isolation level, read committed.
+// recordRequests is the part of an [outbox.Store] that a [Table] uses. The Store's Rows, Page, Expire and CreateIndex
+// work on its own private rows, and would see no line.
+type recordRequests interface {
+	Get(ctx context.Context, key string) (body []byte, token string, err error)
+	Swap(ctx context.Context, key, token string, body []byte, pending bool) (next string, err error)
+	PendingKeys(ctx context.Context) iter.Seq2[string, error]
+}
+
+// NewTable returns a table on a kind of records that is new, or whose rows you have copied as the package comment says.
+// If the records are on Google Sheets, set the sweeper's Every to a minute, because of the quota.
+//
+// pool must connect to the primary, with PostgreSQL's default isolation level, read committed. Writes may take three quarters
+// of its connections, so give it at least two, and make only one Table on it.
 func NewTable(records durable.Engine, pool *pgxpool.Pool) *Table {
-	return &Table{Store: outbox.OnEngine[Line](records), records: records, pool: pool}
+	return &Table{
+		recordRequests: outbox.OnEngine[Line](records),
+		records:        records,
+		pool:           pool,
+		writing:        make(chan struct{}, max(1, int(pool.Config().MaxConns)*3/4)),
+	}
 }
 
 // Insert implements [outbox.Table]. It writes all lines or none. After a permanent error the pipeline splits the
@@ -63,21 +81,25 @@ func (t *Table) insert(ctx context.Context, account string, entries []outbox.Ent
 		return err
 	}
 
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+
 	batch := newBatch()
 	batch.Queue(lockAgainstErasure, account)
 	batch.Queue(insertLines, account, ids, numbers, times, cents, balances, memos)
-	return t.send(ctx, batch)
+	return t.write(ctx, batch)
 }
 
 // findLines makes one index lookup per ID. With id = ANY ($2), or with the join that the planner would make of this
 // query without OFFSET 0, it may read all lines of the account instead.
 const findLines = `
-	SELECT found.* FROM unnest($2::text[]) AS asked (id), LATERAL (
+	SELECT found.*, (` + awaitStandby + `) FROM unnest($2::text[]) AS asked (id), LATERAL (
 		SELECT id, number, booked_at, cents, balance, memo FROM line WHERE account = $1 AND id = asked.id OFFSET 0
 	) AS found`
 
 // Find implements [outbox.Table]. It fails with [ErrErased] for an erased account. It refuses the answer of a standby,
-// which may lack a line, so that its posting would be booked again.
+// which may lack a line, so that its posting would be booked again. If it finds a line, it waits until the synchronous
+// standby has that too.
 func (t *Table) Find(ctx context.Context, account string, ids []string) (map[string]Line, error) {
 	if err := checkNames(account, ids...); err != nil {
 		return nil, err
@@ -87,9 +109,9 @@ func (t *Table) Find(ctx context.Context, account string, ids []string) (map[str
 	batch := newBatch()
 	batch.Queue(`SELECT pg_is_in_recovery()`).QueryRow(failIf(postgres.ErrStandby))
 	batch.Queue(findSetAside, account, ids).Query(appendTo(&entries, scanSetAside))
-	batch.Queue(findLines, account, ids).Query(appendTo(&entries, scanLine))
+	batch.Queue(findLines, account, ids).Query(appendTo(&entries, scanFoundLine))
 	batch.Queue(isErased, account).QueryRow(failIf(ErrErased)) // Last, or an erasure in between would make the IDs look new.
-	if err := t.send(ctx, batch); err != nil {
+	if err := t.read(ctx, batch); err != nil {
 		return nil, err
 	}
 
@@ -111,7 +133,7 @@ func (t *Table) Statement(ctx context.Context, account string, after int64, limi
 	batch := newBatch()
 	batch.Queue(pageOfLines, account, after, limit).Query(appendTo(&page, scanLine))
 
-	err := t.send(ctx, batch)
+	err := t.read(ctx, batch)
 	return page, err
 }
 
@@ -122,9 +144,16 @@ func (t *Table) BacklogAge(ctx context.Context) (time.Duration, error) {
 	return lag.Age, err
 }
 
-func scanLine(row pgx.CollectableRow) (outbox.Entry[Line], error) {
+func scanLine(row pgx.CollectableRow) (outbox.Entry[Line], error) { return scanLineAnd(row) }
+
+// scanFoundLine skips the column of awaitStandby.
+func scanFoundLine(row pgx.CollectableRow) (outbox.Entry[Line], error) { return scanLineAnd(row, nil) }
+
+func scanLineAnd(row pgx.CollectableRow, more ...any) (outbox.Entry[Line], error) {
 	var e outbox.Entry[Line]
-	err := row.Scan(&e.ID, &e.Row.Number, &e.Row.At, &e.Row.Cents, &e.Row.Balance, &e.Row.Memo)
+	columns := []any{&e.ID, &e.Row.Number, &e.Row.At, &e.Row.Cents, &e.Row.Balance, &e.Row.Memo}
+
+	err := row.Scan(append(columns, more...)...)
 	e.Row.At = e.Row.At.UTC()
 	return e, err
 }

@@ -1,6 +1,7 @@
 package readmodel
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"math"
@@ -154,4 +155,12 @@ func TestALineThatATriggerRejectsWaitsAlone(t *testing.T) {
 
 	assert.Must(t, table.SetAside(t.Context(), "ann", "bad"))
 	assert.Equal(t, sweep(t, table, "ann"), 0)
+}
+
+func TestNoMethodReachesThePrivateRowsOfTheStore(t *testing.T) {
+	t.Parallel()
+	var table any = new(Table)
+
+	_, inherits := table.(interface{ CreateIndex(context.Context) error })
+	assert.Equal(t, inherits, false)
 }
