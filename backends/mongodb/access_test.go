@@ -60,6 +60,8 @@ func TestShardedOrdinaryUser(t *testing.T) {
 	}
 	t.Run("retention", func(t *testing.T) { servicetest.RetentionRemoves(t, app, "ordinary") })
 	t.Run("strict retention", func(t *testing.T) { servicetest.RetentionRemoves(t, strict, "strict") })
+	t.Run("rows", func(t *testing.T) { useRows(t, app) })
+	t.Run("strict rows", func(t *testing.T) { useRows(t, strict) })
 	t.Run("placement", func(t *testing.T) { // It cannot read the ranges, and guesses them.
 		h := as("app", first).open(t)
 		h.status = root.admin()
@@ -77,5 +79,6 @@ func TestShardedOrdinaryUser(t *testing.T) {
 		_, _, err := h.logs.TrimLog(t.Context(), "new", 1)
 		assert.Must(t, err)
 		servicetest.RetentionRemoves(t, h, "balanced")
+		useRows(t, h)
 	})
 }

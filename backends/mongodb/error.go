@@ -41,8 +41,12 @@ const (
 	codeBadValue          = 2
 	codeFailedToParse     = 9
 	codeUnauthorized      = 13
+	codeLockTimeout       = 24
 	codeInvalidOptions    = 72
+	codeIndexOptions      = 85
+	codeIndexKeySpecs     = 86
 	codeWriteConflict     = 112
+	codeQueryPlanKilled   = 175
 	codeNoSuchTransaction = 251
 	codeNotInTransaction  = 263
 	codeAPIStrict         = 323

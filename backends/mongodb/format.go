@@ -57,6 +57,9 @@ func (p partition) chunks() ref { return p.log().child("entries") } // Each chun
 // queue addresses a queueDoc. Its _id sorts right after the checkpoints, so one range has all that a read of a log needs.
 func (p partition) queue() ref { return p.log().child("headQueue") }
 
+// removalLock addresses a document that exists only inside transactions: see [writeSet.lockRemovals].
+func (p partition) removalLock() ref { return p.record().child("removal") }
+
 // skipped is the parent of the skipDocs of a view, one per offset.
 func (p partition) skipped(view string) ref { return p.log().child("skipped").child(view) }
 

@@ -67,6 +67,20 @@
 // overloaded that each takes seconds, every batch can exceed ferry.Config.BatchTimeout until the server recovers.
 // With outbox.Config.WriteThrough, a batch takes two reads and one write, each a transaction of several commands.
 //
+// # Pages and expiry of rows
+//
+// The optional index of outbox.Store.CreateIndex needs only the role readWrite, and has no entries for logs. A
+// migration tool may create it under any name, and it may be created or dropped while processes run:
+//
+//	db.goferry.createIndex({k: 1, seq: 1}, {name: "rows", partialFilterExpression: {seq: {$gt: 0}}})
+//
+// The server continues the build if CreateIndex is interrupted. To stop it, drop the index. At the start and the
+// end of a build, other calls wait for the transactions that are open.
+//
+// Without the index, the server reads all rows of the key for a page. On a sharded cluster it may also read a log
+// that has the same kind and key. So the query of a page has five minutes, unless Config.Timeout is longer. A page
+// needs only the key's shard, while Expire and CreateIndex need every shard.
+//
 // # Transactional views
 //
 // A view takes a [Tx] or a [Batch]. Create its collections beforehand, because a transaction across

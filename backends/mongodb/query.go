@@ -83,8 +83,12 @@ func scan[T any](ctx context.Context, d *DB, q query, visit func(T) bool) error 
 	if q.fields != nil {
 		opts.SetProjection(q.fields)
 	}
+	return scanWith(ctx, d, q.filter, opts, visit)
+}
 
-	cursor, err := d.docs.Find(ctx, q.filter, opts)
+// scanWith is like scan, for a request that a [query] cannot express.
+func scanWith[T any](ctx context.Context, d *DB, filter bson.M, opts *options.FindOptionsBuilder, visit func(T) bool) error {
+	cursor, err := d.docs.Find(ctx, filter, opts)
 	if err != nil {
 		return err
 	}

@@ -122,7 +122,7 @@ func (e engine) Settle(ctx context.Context, key string, fence backends.Fence, vi
 }
 
 func (e engine) Delete(ctx context.Context, key string, fence backends.Fence) error {
-	return e.withRecord(ctx, key, fence, func(_ context.Context, w *writeSet, r recordDoc) error {
+	return e.removeFenced(ctx, key, fence, func(_ context.Context, w *writeSet, r recordDoc) error {
 		w.remove(r.Doc.Ref)
 		w.removeAll(descendants(r.Doc.Ref))
 		return nil

@@ -129,7 +129,7 @@ func (e engine) Rows(ctx context.Context, key string) ([]durable.StoredRow, erro
 }
 
 func (e engine) RemoveRows(ctx context.Context, key string, fence backends.Fence, ids []string) error {
-	return e.withRecord(ctx, key, fence, func(_ context.Context, w *writeSet, r recordDoc) error {
+	return e.removeFenced(ctx, key, fence, func(_ context.Context, w *writeSet, r recordDoc) error {
 		w.lock(r.Doc.Ref)
 		for _, row := range e.partition(key).rows().children(ids) {
 			w.remove(row)

@@ -85,22 +85,27 @@ func (d *DB) barrier(ctx context.Context, partitions ...partition) (bson.Timesta
 	return bson.Timestamp{}, errors.New("the server reported no operation time")
 }
 
-// scanTimeout bounds reads that span keys, unless Config.Timeout is longer. It is how long the server keeps a snapshot
-// by default.
+// scanTimeout bounds reads that span keys, and those that page or count the rows of a key, unless Config.Timeout is
+// longer. It is how long the server keeps a snapshot by default.
 const scanTimeout = 5 * time.Minute
 
 // withSnapshot runs body on one majority-committed snapshot, which has every write to p that was acknowledged before
 // the call. p may be allShards.
 func (d *DB) withSnapshot(ctx context.Context, p partition, body func(context.Context) error) error {
+	timeout := d.timeout
+	if p == allShards {
+		timeout = max(timeout, scanTimeout)
+	}
+	return d.withSnapshotFor(ctx, p, timeout, body)
+}
+
+// withSnapshotFor is like withSnapshot, with this timeout for body.
+func (d *DB) withSnapshotFor(ctx context.Context, p partition, timeout time.Duration, body func(context.Context) error) error {
 	current, err := d.read(ctx, readRequest{p: p})
 	if err != nil {
 		return err
 	}
 
-	timeout := d.timeout
-	if p == allShards {
-		timeout = max(timeout, scanTimeout)
-	}
 	bounded, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
@@ -187,8 +192,8 @@ func (d *DB) attempt(ctx, work context.Context, body txFunc) error {
 	}
 
 	bodyErr := classify(ctx, d.runBody(work, session, body))
-	if hasCode(bodyErr, codeWriteConflict) {
-		d.abandonedSearch.request() // The lock may belong to a dead process.
+	if hasCode(bodyErr, codeWriteConflict, codeLockTimeout) {
+		d.abandonedSearch.request() // The lock may belong to a dead process, or to an index build that waits for one.
 	}
 
 	outcome := make(chan error, 1)

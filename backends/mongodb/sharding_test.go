@@ -45,6 +45,10 @@ func TestSharded(t *testing.T) {
 	t.Run("sizes", func(t *testing.T) { storetest.VisitSizes(t, newDB(t, c).logs) })
 	t.Run("dump", func(t *testing.T) { dumpShards(t, c) })
 	t.Run("conformance", func(t *testing.T) { conformance(t, c) })
+	t.Run("rows", func(t *testing.T) { pagesAndExpiry(t, c) })
+	t.Run("plans of rows", func(t *testing.T) { plansOfRows(t, c, 2) })
+	t.Run("index on one shard", func(t *testing.T) { indexOnOneShard(t, c) })
+	t.Run("removal on shards", func(t *testing.T) { removalOnShards(t, c) })
 	t.Run("retention", func(t *testing.T) { retentionWithAnyClient(t, c) })
 	t.Run("retention with other server settings", func(t *testing.T) {
 		for shard := range 2 {
