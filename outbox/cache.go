@@ -1,11 +1,13 @@
 package outbox
 
 import (
+	"errors"
 	"strings"
 	"sync"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/pipeline/lastwrite"
+	"github.com/goferry/goferry/schedule"
 )
 
 // This file saves a batch its read: see [Config].CacheBytes.
@@ -17,10 +19,20 @@ import (
 // conflict, so that the fold reads at once.
 var errMustRead = &backends.Error{Op: "commit", Class: backends.ErrConflict}
 
+// errMustReadInDoubt is errMustRead after a write that may have happened. That ends the fold's attempt: see readingAtOnce.
+var errMustReadInDoubt = &unknownError{errMustRead}
+
+// readingAtOnce returns retry with one more attempt after errMustReadInDoubt, so that a stale cache or a duplicate costs
+// neither a pause nor one of the user's retries. Only the first attempt of a call uses the cache.
+func readingAtOnce(retry schedule.Schedule) schedule.Schedule {
+	mustRead := func(err error) bool { return errors.Is(err, errMustReadInDoubt) }
+	return schedule.Recurs(1).While(mustRead).Then(retry)
+}
+
 // cachedOverhead estimates the memory of a cached record, without its key and its body.
 const cachedOverhead = 200
 
-// recordCache has the records that a [Store] has last written through.
+// recordCache has the records that a table has last written through.
 type recordCache struct {
 	mu      sync.Mutex
 	records lastwrite.Cache[string, cachedRecord] // guarded by mu

@@ -11,7 +11,8 @@
 // The package owns the record of each key. A commit stores the new state together with the new rows,
 // which wait in the record's outbox. The projection inserts them into the table and then removes them from
 // the record, so a record stays as small as its state, however long its history is. On a bundled
-// database, [Config].WriteThrough does both in one transaction.
+// database, [Config].WriteThrough does both in one transaction. To get that on your own table, add a sixth
+// request with [Atomic].
 //
 // Without that option, a batch on a bundled database takes two writes: the commit, and a transaction that
 // inserts the rows and empties the outbox. The rows of the last batch then also stay in the record until

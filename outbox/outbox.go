@@ -65,6 +65,7 @@ func New[S, I, Row any](
 	}
 	if p.config.WriteThrough && p.config.CacheBytes > 0 {
 		commit.Guess = p.guess
+		commit.Retry = readingAtOnce(commit.Retry)
 	}
 
 	write := projected.New(commit, Record[S, Row].Pending, p.project)

@@ -153,8 +153,13 @@ func swap[Row any](table Table[Row], ctx context.Context, key, token string, bod
 	switch {
 	case err == nil || shortcutsOf(table).neverResends:
 		return next, err
-	case errors.Is(err, backends.ErrTooLarge), errors.Is(err, backends.ErrInvalid):
+	case rejectsContent(err):
 		return "", &refusedError{err} // The store has rejected the content, and so any earlier copy of the request too.
 	}
 	return "", &unknownError{err}
+}
+
+// rejectsContent reports whether err says that the table will never take a record, a row or an ID.
+func rejectsContent(err error) bool {
+	return errors.Is(err, backends.ErrTooLarge) || errors.Is(err, backends.ErrInvalid)
 }

@@ -18,17 +18,23 @@ type shortcuts[Row any] struct {
 	swapUnread swapWithRowsFunc[Row]
 	cache      *recordCache
 
-	// neverResends says that an error of Swap can be trusted if it claims that nothing was written.
+	// boundedRows says that swapWithRows takes from 1 to [Config].MaxRequest entries.
+	boundedRows bool
+
+	// neverResends says that an error of a write can be trusted if it claims that nothing was written.
 	neverResends bool
 }
 
 type swapWithRowsFunc[Row any] = func(ctx context.Context, key, token string, body []byte, entries []Entry[Row]) (next string, err error)
 
-// shortcutsOf returns the shortcuts of a [Store], and none for any other table. It asserts the concrete type, so that
-// a wrapper of a Store gets to see every request.
+// shortcutsOf returns the shortcuts of a [Store] or a result of [Atomic], and none for any other table. It asserts the
+// concrete type, so that a wrapper of either gets to see every request.
 func shortcutsOf[Row any](table Table[Row]) shortcuts[Row] {
-	if store, ok := table.(*Store[Row]); ok {
-		return *store.shortcuts
+	switch table := table.(type) {
+	case *Store[Row]:
+		return *table.shortcuts
+	case *atomicTable[Row]:
+		return table.shortcuts
 	}
 	return shortcuts[Row]{}
 }

@@ -15,6 +15,12 @@ import (
 //
 // A table either rejects a key, an ID or a body, or keeps it exactly and apart from all others. So it must not ignore
 // case, shorten a value, or join a key and an ID ambiguously. It may respace and reorder the JSON of a body.
+//
+// What a table reports must survive a failover, because callers are answered from it without a further write. A record that
+// Get sees, and a row that Find sees or Insert skips, may exist only on the primary: PostgreSQL shows a commit whose wait for
+// the synchronous standby was interrupted. If you have such a standby, wait until it has the record or the row.
+//
+// If the store can write a record and its rows in one transaction, see [Atomic].
 type Table[Row any] interface {
 	// Get returns the record of key and its version token, which may be a number or an ETag. The token
 	// is "" if there is no record. Get must see every write that was applied before it was called.

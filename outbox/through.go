@@ -15,6 +15,9 @@ import (
 // errTwoSteps says that writeThrough has written nothing, and that the batch must pass through the outbox.
 var errTwoSteps = errors.New("outbox: the batch takes two steps")
 
+// errTwoStepsInDoubt is errTwoSteps after a write that may have happened, or may still happen.
+var errTwoStepsInDoubt = errors.New("outbox: the batch takes two steps, unless it is stored already")
+
 // writeThrough stores body, which has the state of next, and the rows of added in one transaction: see [Config].WriteThrough.
 //
 // It judges no batch. Whatever the store rejects gets its answer from the two steps.
@@ -22,16 +25,23 @@ func (p *pipeline[S, I, Row]) writeThrough(
 	table Table[Row], ctx context.Context, key string, read, next Record[S, Row], body []byte, added []Entry[Row],
 ) (Record[S, Row], error) {
 	var none Record[S, Row]
-	swapWithRows := shortcutsOf(table).swapWithRows
+	fast := shortcutsOf(table)
+	swapWithRows := fast.swapWithRows
 	if read.unread {
-		swapWithRows = shortcutsOf(table).swapUnread
+		swapWithRows = fast.swapUnread
 	}
 	if swapWithRows == nil || read.Pending() {
+		return none, errTwoSteps
+	}
+	if fast.boundedRows && (len(added) == 0 || len(added) > p.config.MaxRequest) {
 		return none, errTwoSteps
 	}
 
 	var err error
 	next.token, err = swapWithRows(ctx, key, read.token, body, added)
+	if err != nil && !fast.neverResends {
+		return none, p.afterFailedAtomic(table, ctx, key, read, added, err)
+	}
 
 	// Once ctx has ended, a transient refusal tells the caller more than the two steps could. A permanent one would be untrue.
 	if mayBeCausedByRows(err) && (ctx.Err() == nil || failure.IsPermanent(err)) {

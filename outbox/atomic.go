@@ -1,0 +1,113 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/atomictable"
+)
+
+// Atomic returns table with a sixth request, so that [Config].WriteThrough and [Config].CacheBytes apply to it. A batch
+// then takes three requests in place of five, or one with the cache. Without WriteThrough, commit is never called. Processes
+// with and without it can share a key. A mistake in commit can apply an input twice, so test the result with sim.ForOutbox.
+//
+// commit stores body as a [Table].Swap that is not pending does, and entries as [Table].Insert does. It does all of that or
+// nothing, and returns the next token. There are from 1 to [Config].MaxRequest entries, with different IDs. A larger
+// batch takes the five requests, and so does one whose key has waiting rows. commit must fail and write nothing:
+//
+//   - if the record does not have this token, or exists although token is "". The error then wraps backends.ErrConflict.
+//   - if one of the IDs has a row. Unlike Insert, it must not skip that row, because with the cache nothing else finds a duplicate.
+//   - if [Table].Find would reject one of the IDs.
+//   - if Swap would reject the key or the body. Wrap backends.ErrTooLarge or backends.ErrInvalid where Swap does.
+//
+// Other errors may be those of the driver, and the driver may retry. After an error the batch takes the five requests, so a
+// bad row waits alone. The exceptions are a conflict and a failure.RetryAfter, after which the batch is retried. Let commit
+// wait only briefly for a lock on the rows, or that lock stops commits.
+//
+// The result holds the cache, so call Atomic once per table. The cache relies on a key never having a token twice, even after
+// a deletion or a restore. Random tokens ensure that, and a counter per key does not.
+//
+// Make Atomic the outermost wrapper: a type that embeds its result has only the five requests. Likewise, only the five
+// requests of table are used, even if it is a [Store] or another result of Atomic. Atomic panics if an argument is nil.
+func Atomic[Row any](
+	table Table[Row], commit func(ctx context.Context, key, token string, body []byte, entries []Entry[Row]) (next string, err error),
+) Table[Row] {
+	switch {
+	case table == nil:
+		panic("outbox: Atomic: table is nil")
+	case commit == nil:
+		panic("outbox: Atomic: commit is nil")
+	}
+
+	// The pipeline still needs the body and the entries afterwards.
+	onCopies := func(ctx context.Context, key, token string, body []byte, entries []Entry[Row]) (string, error) {
+		return commit(ctx, key, token, slices.Clone(body), slices.Clone(entries))
+	}
+	return &atomicTable[Row]{
+		Table:     table,
+		commit:    commit,
+		shortcuts: shortcuts[Row]{swapWithRows: onCopies, swapUnread: onCopies, cache: new(recordCache), boundedRows: true},
+	}
+}
+
+var _ atomictable.Table[Entry[int]] = (*atomicTable[int])(nil)
+
+// atomicTable is the result of [Atomic].
+type atomicTable[Row any] struct {
+	Table[Row]
+
+	commit    atomictable.Commit[Entry[Row]]
+	shortcuts shortcuts[Row]
+}
+
+func (a *atomicTable[Row]) AtomicCommit() atomictable.Commit[Entry[Row]] { return a.commit }
+
+// afterFailedAtomic returns the error of writeThrough for the error of the request of [Atomic].
+//
+// The two steps are safe after any error, because their Swap has the same token: at most one of the two writes succeeds. But
+// hardly any error proves that nothing was written. A request that was resent can fail on the rows of its own first copy.
+func (p *pipeline[S, I, Row]) afterFailedAtomic(
+	table Table[Row], ctx context.Context, key string, read Record[S, Row], added []Entry[Row], err error,
+) error {
+	// A table may also report an ID that has a row as a conflict. With a Window, no read would ever find that row.
+	lostRace := errors.Is(err, backends.ErrConflict) && !read.unread && p.config.Window == 0
+	mustWait := lostRace || failure.After(err) > 0 || ctx.Err() != nil
+
+	switch {
+	case mustWait && !failure.IsPermanent(err):
+		return &unknownError{err}
+	case ctx.Err() != nil:
+		return &unknownError{ctx.Err()} // err is permanent, which may be true only of a row.
+	case p.rejectsEveryCopy(table, ctx, key, read, added, err):
+		return errTwoSteps
+	}
+	return errTwoStepsInDoubt
+}
+
+// rejectsEveryCopy reports whether no copy of the request that has failed with err was applied, or ever will be. It may make
+// a read to find out, because a ferry splits a batch with a bad input only if it is certain that nothing was written.
+func (p *pipeline[S, I, Row]) rejectsEveryCopy(
+	table Table[Row], ctx context.Context, key string, read Record[S, Row], added []Entry[Row], err error,
+) bool {
+	if errors.Is(err, backends.ErrTooLarge) {
+		return true
+	}
+
+	// Unless the record has changed, it was not an earlier copy that made the rows invalid.
+	if errors.Is(err, backends.ErrInvalid) {
+		_, token, getErr := table.Get(ctx, key)
+		if getErr == nil && token == read.token {
+			return true
+		}
+	}
+
+	skippedFind := read.unread && p.config.Window == 0
+	if !skippedFind {
+		return false
+	}
+	_, findErr := table.Find(ctx, key, idsOf(added))
+	return rejectsContent(findErr) && !errors.Is(findErr, backends.ErrUndecodable)
+}
