@@ -39,8 +39,18 @@ func (k *Kit[R, E, K, I, ID, S, O]) writeForever(env R) error {
 	if err != nil {
 		return fmt.Errorf("sim: WriteForever must run in a process that Kit.Test started with Kit.Child.Start, with the environment of its command: %w", err)
 	}
-	provided := k.write.Provide(env)
+	even := k.write.Provide(env)
+	odd := even
+	if k.atomic != nil && k.atomic.applyTo(env) {
+		even, odd = k.atomic.with.Provide(env), k.atomic.without.Provide(env)
+	}
+
 	call := func(n int, ns []int) ([]kit.Answer, error) {
+		provided := even
+		if n%2 == 1 {
+			provided = odd
+		}
+
 		key := k.Key(first + n)
 		inputs := make([]I, len(ns))
 		for i, n := range ns {

@@ -9,10 +9,11 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/sim/internal/kit"
 )
 
-// ForOutbox returns the Kit of the five requests of an [outbox.Table], with every field that a Kit needs:
+// ForOutbox returns the Kit of the requests of an [outbox.Table], with every field that a Kit needs:
 //
 //	sim.ForOutbox(openTable, config, func(id string) Receipt { return Receipt{Note: id} }).Test(t)
 //
@@ -36,6 +37,10 @@ import (
 //
 // The Kit first checks each request by itself, and then runs a pipeline on them. In its reports of that
 // pipeline, a read is Get and Find, a commit is Swap, and a projection is Insert and Swap.
+//
+// If open returns a result of [outbox.Atomic], [Kit.Test] also checks the sixth request. Whatever config says, it then
+// runs the pipeline twice: with WriteThrough and a cache, and without them. Let Server.Dial and the other functions that
+// open the table return such a result too. RefuseRow and View cannot assert its type, so keep your table in a variable.
 func ForOutbox[T outbox.Table[Row], Row any](
 	open func(t *testing.T) T, config outbox.Config, row func(id string) Row,
 ) *Kit[outbox.Table[Row], error, string, string, string, outbox.Record[[]string, Row], outbox.Result[Row]] {
@@ -64,6 +69,15 @@ func ForOutbox[T outbox.Table[Row], Row any](
 	k.PendingKeys = outbox.Table[Row].PendingKeys
 	k.subject.WritesThrough = config.WriteThrough
 
+	twoSteps, cached := config, config
+	twoSteps.WriteThrough = false
+	cached.WriteThrough, cached.CacheBytes = true, 16<<20
+	k.atomic = &atomicPipelines[outbox.Table[Row], error, string, string, string, outbox.Record[[]string, Row], outbox.Result[Row]]{
+		applyTo: func(table outbox.Table[Row]) bool { return atomicCommitOf(table) != nil },
+		with:    outbox.New(itself, step, cached),
+		without: outbox.New(itself, step, twoSteps),
+	}
+
 	checks := tableChecks[Row]{write: write, row: row, maxRequest: requestSize(config), finds: config.Window == 0}
 	if checks.finds {
 		k.View = checks.view
@@ -74,9 +88,18 @@ func ForOutbox[T outbox.Table[Row], Row any](
 			return key.(string)
 		}
 		table := k.Open(t)
+		commit := atomicCommitOf(table)
+		k.atomic.ruledOut = commit == nil
+		k.atomic.needed = commit != nil
+
+		checks := checks
+		if commit != nil {
+			checks.write = k.atomic.without
+		}
+
 		key, other := newKey(), newKey()
 		must(t, checks.run(t.Context(), table, key, other, k.Input))
-		must(t, checks.checkBodies(t.Context(), table, newKey(), k.Input))
+		must(t, checks.checkBodies(t.Context(), table, nil, newKey(), k.Input))
 
 		names := nameChecks[Row]{
 			tableChecks: checks, table: table, keys: namingOf(k.Key), input: k.Input, delivered: k.View,
@@ -84,6 +107,11 @@ func ForOutbox[T outbox.Table[Row], Row any](
 		}
 		gaps, err := names.check(t.Context(), key, other)
 		must(t, err)
+
+		if commit != nil {
+			sixth := atomicChecks[Row]{nameChecks: names, commit: commit, newKey: newKey, refuseRow: k.RefuseRow}
+			must(t, sixth.checkAll(t.Context()))
+		}
 
 		if k.Server.Dial == nil {
 			gaps = append(gaps, kit.Gap{What: "a Swap that is not atomic", Why: "needs Server.Dial"})
@@ -99,6 +127,34 @@ func (k *Kit[R, E, K, I, ID, S, O]) testRequests(t *testing.T) {
 		return
 	}
 	k.requests(t)
+}
+
+// atomicPipelines replace the user's pipeline on a result of [outbox.Atomic]. It takes two, because the sixth request leaves
+// no record pending, so Swap, Insert and PendingKeys would meet no fault.
+type atomicPipelines[R any, E error, K comparable, I any, ID comparable, S, O any] struct {
+	applyTo       func(table R) bool
+	with, without projected.ProjectedWrite[R, E, K, I, ID, S, O]
+
+	// The checks of the requests set one of these, for the table that they have opened. If the flag -run has skipped
+	// those checks, it also chooses between these pipelines and the user's, because their subtests have different names.
+	needed, ruledOut bool
+}
+
+// testAtomic tests both pipelines of k.atomic. They differ from the user's only in their commits.
+func (k *Kit[R, E, K, I, ID, S, O]) testAtomic(t *testing.T) {
+	s := k.subject
+	fold, writesThrough := s.Fold, s.WritesThrough
+	defer func() { s.Fold, s.WritesThrough = fold, writesThrough }()
+
+	s.Fold, s.WritesThrough = k.atomic.with.Fold, true
+	through := *k
+	through.RefuseRow = nil // It needs rows that wait.
+	if !t.Run("six requests", func(t *testing.T) { through.test(t, false) }) {
+		return
+	}
+
+	s.Fold, s.WritesThrough = k.atomic.without.Fold, false
+	t.Run("five requests", func(t *testing.T) { k.test(t, true) })
 }
 
 // view returns the IDs in the state of key that have a row.

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/atomictable"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -25,8 +28,18 @@ const (
 		"or without strict mode. Use a larger type, and reject what is too long with backends.ErrTooLarge"
 )
 
-// checkBodies checks that a table either rejects a record, with any error, or keeps its state exactly.
-func (c tableChecks[Row]) checkBodies(ctx context.Context, table outbox.Table[Row], key string, id func(key string, n int) string) error {
+// checkBodies checks that a table either rejects a record, with any error, or keeps its state exactly. It writes with
+// commit, or with Swap if that is nil.
+func (c tableChecks[Row]) checkBodies(
+	ctx context.Context, table outbox.Table[Row], commit atomictable.Commit[outbox.Entry[Row]], key string, id func(key string, n int) string,
+) error {
+	request := "Table.Swap"
+	table = &lastInsert[Row]{Table: table}
+	if commit != nil {
+		request = "the commit of outbox.Atomic"
+		table = outbox.Atomic(table, commit)
+	}
+
 	for n, body := range []struct {
 		what  string
 		state fragileState
@@ -41,22 +54,32 @@ func (c tableChecks[Row]) checkBodies(ctx context.Context, table outbox.Table[Ro
 		{"text that is not ASCII", fragileState{Text: "é e\u0301 語 😀"}, causeCharset},
 		{"70,000 bytes of text", fragileState{Text: strings.Repeat("x", 70_000)}, causeShortBody},
 	} {
-		if err := c.checkBody(ctx, table, rowName{key, id(key, n)}, body.state); err != nil {
-			return fmt.Errorf("Table.Swap accepted a state with %s, and Get did not return it: %w.\nLikely cause: %s", body.what, err, body.cause)
+		switch err := c.checkBody(ctx, table, rowName{key, id(key, n)}, body.state); {
+		case errors.Is(err, errUnmarkedRejection):
+			return fmt.Errorf("%s rejected a state with %s, %w", request, body.what, err)
+		case err != nil:
+			return fmt.Errorf("%s accepted a state with %s, and Get did not return it: %w.\nLikely cause: %s", request, body.what, err, body.cause)
 		}
 	}
 	return nil
 }
 
+var errUnmarkedRejection = errors.New("and did not wrap backends.ErrTooLarge or backends.ErrInvalid as Swap does: " +
+	"one bad input would fail its whole batch")
+
 func (c tableChecks[Row]) checkBody(ctx context.Context, table outbox.Table[Row], name rowName, state fragileState) error {
 	step := func(_ fragileState, id string) (fragileState, Row, error) { return state, c.row(id), nil }
 
 	// The Window keeps Find out of this check.
-	write := withoutRetries(outbox.New(func(id string) string { return id }, step, outbox.Config{Window: 1}))
+	write := withoutRetries(outbox.New(func(id string) string { return id }, step, outbox.Config{Window: 1, WriteThrough: true}))
 
 	bounded, cancel := context.WithTimeout(ctx, patience) // A driver may retry what its server rejects.
 	defer cancel()
-	if _, err := write.Provide(&lastInsert[Row]{Table: table}).Call(bounded, name.key, []string{name.id}); err != nil {
+	if _, err := write.Provide(table).Call(bounded, name.key, []string{name.id}); err != nil {
+		swapRejects := errors.Is(err, backends.ErrTooLarge) || errors.Is(err, backends.ErrInvalid)
+		if swapRejects && !failure.IsNotWritten(err) && atomicCommitOf(table) != nil {
+			return errUnmarkedRejection
+		}
 		return nil
 	}
 

@@ -67,14 +67,7 @@ func (c nameChecks[Row]) check(ctx context.Context, written, key string) ([]kit.
 		return nil, fmt.Errorf("%w.\nLikely cause: %s", err, causeNoKey)
 	}
 
-	ids := namingOf(func(n int) string { return c.input(key, n) })
-	gaps := ids.gaps("similar and long IDs", "Input")
-
-	if !c.finds && ids.allows("a") && c.add(ctx, rowName{key, ids.name(newStem())}) != nil {
-		// View may look only for the IDs of Input. If the table is at fault, the rest of the test says so.
-		ids = naming{}
-		gaps = []kit.Gap{{What: "similar and long IDs", Why: "needs a View that also returns IDs which Input does not make"}}
-	}
+	ids, gaps := c.idNaming(ctx, key)
 
 	joined, complete := c.joinedNames(ids)
 	if !complete {
@@ -87,6 +80,19 @@ func (c nameChecks[Row]) check(ctx context.Context, written, key string) ([]kit.
 		}
 	}
 	return gaps, nil
+}
+
+// idNaming returns which IDs the checks may make up, and what they cannot try. It may add a row to key.
+func (c nameChecks[Row]) idNaming(ctx context.Context, key string) (naming, []kit.Gap) {
+	ids := namingOf(func(n int) string { return c.input(key, n) })
+	gaps := ids.gaps("similar and long IDs", "Input")
+
+	if !c.finds && ids.allows("a") && c.add(ctx, rowName{key, ids.name(newStem())}) != nil {
+		// View may look only for the IDs of Input. If the table is at fault, the rest of the test says so.
+		ids = naming{}
+		gaps = []kit.Gap{{What: "similar and long IDs", Why: "needs a View that also returns IDs which Input does not make"}}
+	}
+	return ids, gaps
 }
 
 // checkSharedID gives key the input that written has. It makes up no name, so no field switches it off.
