@@ -22,6 +22,7 @@ type scenario struct {
 	faults  int
 	config  outbox.Config
 
+	atomic       bool // The processes with a cache use outbox.Atomic, and not an engine.
 	mayNotRebase bool // The scenario is not about projections that leave rows.
 }
 
@@ -77,10 +78,15 @@ func (w *world) start(batch string) {
 // idle is the request with which a process lets others write between two of its calls.
 const idle = "idle"
 
-// startCached adds a process that submits batches to an [engine].
+// startCached adds a process that submits batches to an [engine], or with a sixth request.
 func (w *world) startCached(batches []string) {
 	w.spawn(func(p *process) {
-		call := w.write.Provide(outbox.OnEngine[string](engine{process: p})).Call
+		var table outbox.Table[string] = outbox.OnEngine[string](engine{process: p})
+		if w.atomic {
+			table = outbox.Atomic(p, p.commit)
+		}
+
+		call := w.write.Provide(table).Call
 		for _, batch := range batches {
 			_, _ = p.send(idle, func() (string, error) { return "", nil })
 			w.submit(p, call, strings.Split(batch, ""))
