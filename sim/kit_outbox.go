@@ -144,7 +144,9 @@ type atomicPipelines[R any, E error, K comparable, I any, ID comparable, S, O an
 func (k *Kit[R, E, K, I, ID, S, O]) testAtomic(t *testing.T) {
 	s := k.subject
 	fold, writesThrough := s.Fold, s.WritesThrough
-	defer func() { s.Fold, s.WritesThrough = fold, writesThrough }()
+	defer func() { s.Fold, s.WritesThrough, s.ProjectsInParts = fold, writesThrough, false }()
+
+	s.ProjectsInParts = true // Insert need not be atomic.
 
 	s.Fold, s.WritesThrough = k.atomic.with.Fold, true
 	through := *k

@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"iter"
+	"os"
+	"os/exec"
 	"testing"
 
 	"github.com/goferry/goferry/backends"
@@ -18,14 +20,14 @@ import (
 // ownTable is a user's table on database/sql, whose rows are notes. It returns the driver's errors as they are.
 type ownTable struct{ db *sql.DB }
 
-func openOwnTable(t *testing.T) outbox.Table[string] {
-	db, err := sql.Open("sqlite", "file:"+newFile(t)+"?_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_pragma=synchronous(OFF)")
+func openOwnTable(t *testing.T, dir string) outbox.Table[string] {
+	db, err := sql.Open("sqlite", "file:"+dir+"/own.db?_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)&_pragma=synchronous(OFF)")
 	assert.Must(t, err)
 	db.SetMaxOpenConns(1)
 	t.Cleanup(func() { db.Close() })
 
-	run(t, db, "CREATE TABLE record (key TEXT PRIMARY KEY, token TEXT, pending BOOLEAN, body BLOB)")
-	run(t, db, "CREATE TABLE note (key TEXT, id TEXT, text TEXT, PRIMARY KEY (key, id))")
+	run(t, db, "CREATE TABLE IF NOT EXISTS record (key TEXT PRIMARY KEY, token TEXT, pending BOOLEAN, body BLOB)")
+	run(t, db, "CREATE TABLE IF NOT EXISTS note (key TEXT, id TEXT, text TEXT, PRIMARY KEY (key, id))")
 
 	table := ownTable{db}
 	return outbox.Atomic(table, table.commit)
@@ -141,7 +143,20 @@ func TestAnAtomicTableOnDatabaseSQL(t *testing.T) {
 		t.Skip("runs the whole kit twice")
 	}
 
-	kit := sim.ForOutbox(openOwnTable, outbox.Config{}, func(id string) string { return "note " + id })
+	open := func(t *testing.T) outbox.Table[string] { return openOwnTable(t, t.TempDir()) }
+	kit := sim.ForOutbox(open, outbox.Config{}, func(id string) string { return "note " + id })
 	kit.Histories = 20
+
+	const childDir = "GOFERRY_SQLITE_OWN_TABLE"
+	if dir := os.Getenv(childDir); dir != "" {
+		t.Fatal(kit.WriteForever(openOwnTable(t, dir)))
+	}
+	kit.Child.Open = openOwnTable
+	kit.Child.Start = func(_ *testing.T, dir string) *exec.Cmd {
+		cmd := exec.Command(os.Args[0], "-test.run=^TestAnAtomicTableOnDatabaseSQL$")
+		cmd.Env = append(os.Environ(), childDir+"="+dir)
+		return cmd
+	}
+
 	kit.Test(t)
 }

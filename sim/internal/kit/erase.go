@@ -45,8 +45,9 @@ type Subject[R any, E error, K comparable, I any, ID comparable, S, O any] struc
 	// OwnMarks and Checkpoint are those of [Store].
 	OwnMarks   bool
 	Checkpoint func(S) int64
-	// WritesThrough is that of [Store].
-	WritesThrough bool
+	// WritesThrough and ProjectsInParts are those of [Store].
+	WritesThrough   bool
+	ProjectsInParts bool
 
 	keys  int // given out
 	known map[K]int
@@ -147,6 +148,7 @@ func (s *Subject[R, E, K, I, ID, S, O]) Open(env R) *Store {
 		store.ReadWithoutIDs = func(ctx context.Context, key any) (any, error) { return s.Fold.Read(env, ctx, key.(K)) }
 	}
 	store.WritesThrough = s.WritesThrough
+	store.ProjectsInParts = s.ProjectsInParts
 	if s.OwnMarks {
 		store.Checkpoint = func(record any) int64 { return s.Checkpoint(record.(S)) }
 	}

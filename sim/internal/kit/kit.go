@@ -36,6 +36,8 @@ type Store struct {
 	Viewless bool
 	// WritesThrough says that a commit may write the view too, and then leaves its record not pending.
 	WritesThrough bool
+	// ProjectsInParts says that the view of a pending record may have only some rows of a call, even without Rows.
+	ProjectsInParts bool
 	// OwnMarks says that the marker is not under the record's fence, as that of a log is not: an
 	// older record may be projected, and what came later stays pending.
 	OwnMarks bool

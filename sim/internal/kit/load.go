@@ -141,7 +141,8 @@ func (w *Witness) checkAcks(s *session, number int) (last int) {
 // with numbers less than below.
 func (s *session) checkWhole(below int) {
 	lists := [][]any{s.state.Log}
-	if s.store.Rows == nil {
+	mayBePartial := s.store.Rows != nil || s.store.ProjectsInParts && s.state.Pending
+	if !mayBePartial {
 		lists = append(lists, s.state.View)
 	}
 	for _, list := range lists {
