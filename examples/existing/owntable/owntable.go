@@ -1,0 +1,67 @@
+// Package owntable is a ledger on package outbox whose records and rows are both PostgreSQL tables of your own.
+// Most batches take one round trip.
+//
+// Copy the directory, add schema.sql to your migrations, and start as example_test.go does. table.go has the five
+// requests, and commit.go the sixth. shared.go lets accounts share a statement, and no other file needs it.
+//
+// kit_test.go tests the copy while you change its columns. The other tests need goferry's own test servers.
+package owntable
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"github.com/goferry/goferry/outbox"
+)
+
+// Posting is an input. A negative amount is a withdrawal.
+type Posting struct {
+	Account string
+	ID      string
+	At      time.Time // The step is pure, so its caller reads the clock.
+	Cents   int64
+}
+
+// Account is the state of a key.
+type Account struct {
+	Balance int64 `json:"balance"`
+}
+
+// Line is the row of an accepted posting.
+type Line struct {
+	At      time.Time `json:"at"`
+	Cents   int64     `json:"cents"`
+	Balance int64     `json:"balance"`
+}
+
+// These are the rejections of a posting.
+var (
+	ErrNoID     = errors.New("the posting has no ID")
+	ErrFunds    = errors.New("insufficient funds")
+	ErrOverflow = errors.New("the balance would overflow")
+)
+
+// writeConfig takes effect only on a table that [outbox.Atomic] has wrapped.
+var writeConfig = outbox.Config{WriteThrough: true, CacheBytes: 16 << 20}
+
+// Write is the pipeline.
+var Write = outbox.New(func(p Posting) string { return p.ID }, post, writeConfig)
+
+// post is the step. It must reject whatever the columns cannot hold, because an accepted posting cannot be taken back.
+func post(a Account, p Posting) (Account, Line, error) {
+	switch {
+	case p.ID == "": // Otherwise all postings that lack an ID would be duplicates of the first.
+		return a, Line{}, ErrNoID
+	case p.Cents < -a.Balance:
+		return a, Line{}, ErrFunds
+	case p.Cents > math.MaxInt64-a.Balance:
+		return a, Line{}, ErrOverflow
+	}
+
+	a.Balance += p.Cents
+
+	// This is what a timestamptz keeps, so a duplicate gets the very same line.
+	at := p.At.UTC().Truncate(time.Microsecond)
+	return a, Line{At: at, Cents: p.Cents, Balance: a.Balance}, nil
+}

@@ -1,0 +1,99 @@
+package owntable
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/projected"
+)
+
+const requestTimeout = 10 * time.Second
+
+// sessionSettings are sent when a connection opens. Behind a pooler that refuses them, use ALTER ROLE ... SET instead.
+var sessionSettings = map[string]string{
+	// A statement is planned once, and uses its index even if the table was small at that time.
+	"plan_cache_mode": "force_generic_plan",
+	"enable_seqscan":  "off",
+
+	"default_transaction_isolation": "read committed",
+	"lock_timeout":                  "250ms",   // A locked account must not keep a connection from the others.
+	"client_min_messages":           "warning", // See noteCancelledWait.
+}
+
+// newPool returns a pool that connects only to a primary, because a standby may lack a record or a line.
+func newPool(ctx context.Context, config *pgxpool.Config) (*pgxpool.Pool, error) {
+	config = config.Copy()
+	maps.Copy(config.ConnConfig.RuntimeParams, sessionSettings)
+	config.ConnConfig.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	config.ConnConfig.OnNotice = noteCancelledWait
+
+	return pgxpool.NewWithConfig(ctx, config)
+}
+
+// cancelledWait is a key in the custom data of a connection.
+const cancelledWait = "owntable.cancelledWait"
+
+var errCancelledWait = errors.New("the wait for the synchronous standby was cancelled")
+
+// noteCancelledWait marks a connection whose commit has stopped waiting for the standby. The server then reports
+// success, and only this warning says that a failover may lose the commit.
+func noteCancelledWait(conn *pgconn.PgConn, notice *pgconn.Notice) {
+	if notice.Routine == "SyncRepWaitForLSN" {
+		conn.CustomData()[cancelledWait] = true
+	}
+}
+
+// query runs one statement as a transaction. It scans each row into targets, and then calls onRow unless that is nil.
+// What it has scanned counts only if it returns no error.
+func (t *Table) query(ctx context.Context, sql string, args, targets []any, onRow func()) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+
+	conn, err := t.pool.Acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Release()
+
+	notes := conn.Conn().PgConn().CustomData()
+	delete(notes, cancelledWait)
+
+	rows, _ := conn.Query(ctx, sql, args...) // ForEachRow returns the error.
+	_, err = pgx.ForEachRow(rows, targets, func() error {
+		if onRow != nil {
+			onRow()
+		}
+		return nil
+	})
+	if notes[cancelledWait] != nil {
+		return errCancelledWait
+	}
+	return classify(err)
+}
+
+// classify marks the errors after which the server has rolled back, and removes the values that its messages may quote.
+func classify(err error) error {
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return err
+	}
+
+	redacted := errors.New(projected.Redact(pgErr.Error()))
+
+	switch {
+	case pgErr.SeverityUnlocalized != "ERROR", strings.HasPrefix(pgErr.Code, "08"):
+		return redacted // The session has ended, perhaps after its commit.
+	case strings.HasPrefix(pgErr.Code, "22"), strings.HasPrefix(pgErr.Code, "23"), pgErr.Code == "P0001":
+		return fmt.Errorf("%w: %w", backends.ErrInvalid, redacted) // A bad value, a constraint, or the RAISE of a trigger.
+	}
+	return fmt.Errorf("%w: %w", backends.ErrRefused, redacted)
+}
