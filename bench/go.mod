@@ -11,6 +11,7 @@ require (
 	github.com/goferry/goferry/backends/etcd/etcdtest v1.999.0-local
 	github.com/goferry/goferry/backends/postgres v1.999.0-local
 	github.com/goferry/goferry/backends/sqlite v1.999.0-local
+	github.com/goferry/goferry/examples v1.999.0-local
 	github.com/graph-gophers/dataloader/v7 v7.1.0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/shirou/gopsutil/v4 v4.26.10
@@ -131,6 +132,8 @@ replace (
 	github.com/goferry/goferry/backends/postgres => ../backends/postgres
 	github.com/goferry/goferry/backends/sheets => ../backends/sheets
 	github.com/goferry/goferry/backends/sqlite => ../backends/sqlite
+	github.com/goferry/goferry/examples => ../examples
+	github.com/goferry/goferry/observe/otelferry => ../observe/otelferry
 )
 
 replace github.com/goferry/goferry/backends/mongodb => ../backends/mongodb

@@ -20,7 +20,7 @@ import (
 var program = command.Program{
 	Root: "..",
 	Sections: append(slices.Clip(postings.Sections),
-		retention, retentionThroughput, removal, throughput, fairness, lookups, writes, records, perrow.Loads, perrow.Section, growth, states),
+		retention, retentionThroughput, removal, throughput, fairness, lookups, writes, records, perrow.Loads, perrow.OwnTable, perrow.Section, growth, states),
 	Against:      against,
 	BuildWorkers: buildWorkers,
 }

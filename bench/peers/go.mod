@@ -88,4 +88,5 @@ replace (
 	github.com/goferry/goferry/backends/sheets => ../../backends/sheets
 	github.com/goferry/goferry/backends/sqlite => ../../backends/sqlite
 	github.com/goferry/goferry/bench => ..
+	github.com/goferry/goferry/examples => ../../examples
 )
