@@ -1,8 +1,8 @@
 // Package owntable is a ledger on package outbox whose records and rows are both PostgreSQL tables of your own.
 // Most batches take one round trip.
 //
-// Copy the directory, add schema.sql to your migrations, and start as example_test.go does. table.go has the five
-// requests, and commit.go the sixth. shared.go lets accounts share a statement, and no other file needs it.
+// Copy the directory, add schema.sql to your migrations, and start as example_test.go does. table.go has the six
+// requests. shared.go lets accounts share a statement, and no other file needs it.
 //
 // kit_test.go tests the copy while you change its columns. The other tests need goferry's own test servers.
 package owntable

@@ -18,11 +18,12 @@ import (
 
 const requestTimeout = 10 * time.Second
 
-// sessionSettings are sent when a connection opens. Behind a pooler that refuses them, use ALTER ROLE ... SET instead.
+// sessionSettings are sent when a connection opens. A pooler such as PgBouncer may refuse them.
 var sessionSettings = map[string]string{
 	// A statement is planned once, and uses its index even if the table was small at that time.
-	"plan_cache_mode": "force_generic_plan",
-	"enable_seqscan":  "off",
+	"plan_cache_mode":   "force_generic_plan",
+	"enable_seqscan":    "off",
+	"enable_bitmapscan": "off",
 
 	"default_transaction_isolation": "read committed",
 	"lock_timeout":                  "250ms",   // A locked account must not keep a connection from the others.
@@ -63,6 +64,11 @@ func (t *Table) query(ctx context.Context, sql string, args, targets []any, onRo
 		return err
 	}
 	defer conn.Release()
+
+	// This is sent once per connection. The cache of pgx would prepare the statement again after each of its errors.
+	if _, err := conn.Conn().Prepare(ctx, sql, sql); err != nil {
+		return classify(err)
+	}
 
 	notes := conn.Conn().PgConn().CustomData()
 	delete(notes, cancelledWait)

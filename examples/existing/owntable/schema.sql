@@ -45,7 +45,7 @@ BEGIN
     RETURN FOUND;
 END $$;
 
--- The two functions that write lines fail at once if the table is locked, as it is during CREATE INDEX. The lines then
+-- The functions that write lines fail at once if the table is locked, as it is during CREATE INDEX. The lines then
 -- wait in their records. A plain INSERT would wait with its connection, even to be prepared, and soon use up the pool.
 
 -- insert_lines inserts the lines that are absent.
@@ -55,43 +55,58 @@ BEGIN
     LOCK TABLE line IN ROW EXCLUSIVE MODE NOWAIT;
 
     INSERT INTO line (account, id, booked_at, cents, balance)
-    SELECT key, * FROM unnest(ids, times, amounts, balances)
+    SELECT key, unnest(ids), unnest(times), unnest(amounts), unnest(balances)
     ON CONFLICT (account, id) DO NOTHING;
 
     PERFORM await_standby(); -- For the lines that were skipped.
 END $$;
 
--- commit_batches stores the record and the lines of each batch, both or neither. The first four arrays have one element
--- per batch, and the others one per line. It returns the numbers, from 1, of the batches that it has stored. The others
--- have a stale token or a duplicate.
-CREATE FUNCTION commit_batches(
-    keys text[], old_tokens text[], new_tokens text[], bodies bytea[],
-    batches int[], ids text[], times timestamptz[], amounts bigint[], balances bigint[]
-) RETURNS int[] LANGUAGE plpgsql AS $$
-DECLARE
-    duplicates int[];
-    stored     int[];
+-- commit_batch stores a record and its lines, both or neither. It returns false if the token is stale.
+CREATE FUNCTION commit_batch(
+    key text, old_token text, new_token text, new_body bytea,
+    ids text[], times timestamptz[], amounts bigint[], balances bigint[]
+) RETURNS boolean LANGUAGE plpgsql AS $$
 BEGIN
     LOCK TABLE line IN ROW EXCLUSIVE MODE NOWAIT;
 
-    -- The primary key would also stop a duplicate, but all other batches with it.
-    duplicates := ARRAY(
+    IF NOT swap_account(key, old_token, new_token, new_body, false) THEN
+        RETURN false;
+    END IF;
+
+    -- A duplicate must fail on the primary key. With ON CONFLICT DO NOTHING, the balance would include it twice.
+    INSERT INTO line (account, id, booked_at, cents, balance)
+    SELECT key, unnest(ids), unnest(times), unnest(amounts), unnest(balances);
+
+    RETURN true;
+END $$;
+
+-- commit_batches is commit_batch for many existing accounts. Only shared.go needs it.
+--
+-- The first four arrays have one element per batch, and the others one per line. It returns the numbers, from 1, of the
+-- batches that it has stored. The others have a stale token or a duplicate.
+CREATE FUNCTION commit_batches(
+    keys text[], old_tokens text[], new_tokens text[], bodies bytea[],
+    batches int[], ids text[], times timestamptz[], amounts bigint[], balances bigint[],
+    OUT stored int[]
+) LANGUAGE plpgsql AS $$
+BEGIN
+    LOCK TABLE line IN ROW EXCLUSIVE MODE NOWAIT;
+
+    WITH duplicate AS (
+        -- The primary key would also stop a duplicate, but all other batches with it.
         SELECT batch FROM unnest(batches, ids) AS asked (batch, id)
         WHERE EXISTS (SELECT FROM line WHERE account = keys[batch] AND id = asked.id OFFSET 0)
-    );
+    ), swapped AS (
+        -- ANY and IS TRUE leave the planner one choice: an index lookup per batch, in the order of the arrays.
+        UPDATE account SET token = new_token, body = new_body, pending_since = NULL
+        FROM unnest(keys, old_tokens, new_tokens, bodies) WITH ORDINALITY AS swap (key, old_token, new_token, new_body, batch)
+        WHERE name = ANY (ARRAY[key]) AND (token = old_token) IS TRUE AND batch <> ALL (ARRAY(TABLE duplicate))
+        RETURNING batch::int
+    )
+    SELECT ARRAY(TABLE swapped) INTO stored;
 
-    FOR n IN 1 .. cardinality(keys) LOOP
-        CONTINUE WHEN n = ANY (duplicates);
-        IF swap_account(keys[n], old_tokens[n], new_tokens[n], bodies[n], false) THEN
-            stored := stored || n;
-        END IF;
-    END LOOP;
-
-    -- Never add ON CONFLICT DO NOTHING here: the balance would include a posting twice.
     INSERT INTO line (account, id, booked_at, cents, balance)
     SELECT keys[batch], id, booked_at, cents, balance
     FROM unnest(batches, ids, times, amounts, balances) AS added (batch, id, booked_at, cents, balance)
     WHERE batch = ANY (stored);
-
-    RETURN stored;
 END $$;

@@ -24,7 +24,7 @@ type statements struct{ all, commits, deadlocks atomic.Int64 }
 
 func (s *statements) TraceQueryStart(ctx context.Context, _ *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	s.all.Add(1)
-	if strings.Contains(data.SQL, "commit_batches") {
+	if strings.Contains(data.SQL, "commit_batch") {
 		s.commits.Add(1)
 	}
 	return ctx
@@ -130,22 +130,23 @@ func TestEachBatchOfAStatementHasItsOwnResult(t *testing.T) {
 	}
 
 	ann, bob := batchOf("ann", "", "old"), batchOf("bob", "", "old")
-	assert.Must(t, table.commitBatches(ctx, []*batch{ann, bob}))
+	for _, b := range []*batch{ann, bob} {
+		b.next = must(table.Commit(ctx, b.account, b.token, b.body, b.entries))
+	}
 
 	batches := []*batch{
-		batchOf("new", "", "stored"),
 		batchOf("bob", bob.next, "lost", "old"),
 		batchOf("ann", "stale", "lost"),
 		batchOf("ann", ann.next, "stored"),
 		batchOf("deleted", "stale", "lost"),
 	}
 	assert.Must(t, table.commitBatches(ctx, batches))
-	for i, want := range []error{nil, backends.ErrConflict, backends.ErrConflict, nil, backends.ErrConflict} {
+	for i, want := range []error{backends.ErrConflict, backends.ErrConflict, nil, backends.ErrConflict} {
 		assert.ErrorIs(t, batches[i].err, want)
 	}
 
 	admin := newOperator(t, config)
-	assert.Equal(t, admin.number("count(*) FROM line WHERE id = 'stored'"), 2)
+	assert.Equal(t, admin.number("count(*) FROM line WHERE id = 'stored'"), 1)
 	assert.Equal(t, admin.number("count(*) FROM line WHERE id = 'lost'"), 0)
 }
 

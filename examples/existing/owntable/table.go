@@ -59,12 +59,31 @@ func (t *Table) Swap(ctx context.Context, account, token string, body []byte, pe
 	}
 
 	next = newToken()
-	var stored bool
-	err = t.query(ctx, `SELECT swap_account($1, $2, $3, $4, $5)`, []any{account, token, next, body, pending}, []any{&stored}, nil)
-	if err == nil && !stored {
-		return "", backends.ErrConflict
+	return next, t.swapWith(ctx, `SELECT swap_account($1, $2, $3, $4, $5)`, []any{account, token, next, body, pending})
+}
+
+// Commit is the sixth request, for [outbox.Atomic]. It swaps the record and inserts the lines, both or neither.
+func (t *Table) Commit(ctx context.Context, account, token string, body []byte, entries []outbox.Entry[Line]) (next string, err error) {
+	var lines columns
+	lines.add(entries)
+
+	// A batch from the cache has skipped Find, and so its check of the IDs.
+	if err := checkNames(account, lines.ids...); err != nil {
+		return "", err
 	}
-	return next, err
+
+	next = newToken()
+	return next, t.swapWith(ctx, `SELECT commit_batch($1, $2, $3, $4, $5, $6, $7, $8)`, lines.argsAfter(account, token, next, body))
+}
+
+// swapWith runs a statement that returns false if its token is stale.
+func (t *Table) swapWith(ctx context.Context, sql string, args []any) error {
+	var stored bool
+	err := t.query(ctx, sql, args, []any{&stored}, nil)
+	if err == nil && !stored {
+		return backends.ErrConflict
+	}
+	return err
 }
 
 // newToken returns a random token. A counter would repeat after a deletion, and a sequence after a failover or a
@@ -75,9 +94,7 @@ func newToken() string { return rand.Text() }
 // entries, until the line at fault is alone.
 func (t *Table) Insert(ctx context.Context, account string, entries []outbox.Entry[Line]) []error {
 	var lines columns
-	for _, entry := range entries {
-		lines.add(entry)
-	}
+	lines.add(entries)
 
 	err := checkNames(account, lines.ids...)
 	if err == nil {
@@ -134,11 +151,13 @@ type columns struct {
 	cents, balances []int64
 }
 
-func (c *columns) add(entry outbox.Entry[Line]) {
-	c.ids = append(c.ids, entry.ID)
-	c.times = append(c.times, entry.Row.At)
-	c.cents = append(c.cents, entry.Row.Cents)
-	c.balances = append(c.balances, entry.Row.Balance)
+func (c *columns) add(entries []outbox.Entry[Line]) {
+	for _, entry := range entries {
+		c.ids = append(c.ids, entry.ID)
+		c.times = append(c.times, entry.Row.At)
+		c.cents = append(c.cents, entry.Row.Cents)
+		c.balances = append(c.balances, entry.Row.Balance)
+	}
 }
 
 // argsAfter returns the arguments of a statement: first, and then the arrays.

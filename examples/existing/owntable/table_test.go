@@ -112,21 +112,31 @@ func TestPlansFromSmallTablesReadNoHistory(t *testing.T) {
 	ctx, config := t.Context(), newSchema(t)
 	config.MaxConns = 1
 	table, admin := openTable(t, config), newOperator(t, config)
-	book := newProcess(t, outbox.Atomic(table, table.Commit), ferry.Config{})
+	shared := Share(table)
+	defer shared.Close()
+	book := newProcess(t, outbox.Atomic(table, shared.Commit), ferry.Config{})
+
+	// bookTwice books new IDs and their duplicates, with the lone and the shared statement in turn.
+	bookTwice := func(prefix string, ids int64) {
+		for n := range ids {
+			shared.callers.Store(n % 2)
+			must(book(ctx, "ann", fmt.Sprint(prefix, n)))
+			must(book(ctx, "ann", fmt.Sprint(prefix, n)))
+		}
+	}
 
 	admin.run("VACUUM ANALYZE account, line")
-	for n := range 20 {
-		must(book(ctx, "ann", fmt.Sprint(n/2)))
-	}
+	bookTwice("early", 16)
 	admin.run(`INSERT INTO line SELECT 'ann', md5(n::text), now(), 0, 0 FROM generate_series(1, 5000) AS n;
 		INSERT INTO account SELECT n, '', '' FROM generate_series(1, 5000) AS n`)
-	for n := range 4 {
-		must(book(ctx, "ann", fmt.Sprint("later", n/2)))
-	}
+	bookTwice("late", 2)
 
-	table.Close() // A session reports its statistics when it ends.
+	// The deletion shows when the session has reported its statistics, which it does at the latest when it ends.
+	must(table.pool.Exec(ctx, "DELETE FROM account WHERE name = '1'"))
+	table.Close()
+
 	const statistics = " FROM pg_stat_user_tables WHERE schemaname = current_schema"
-	until(t, "the statistics", func() bool { return admin.number("sum(n_tup_upd)"+statistics) == 11 })
+	until(t, "the statistics", func() bool { return admin.number("sum(n_tup_del)"+statistics) == 1 })
 	if read := admin.number("sum(seq_tup_read + idx_tup_fetch)" + statistics); read > 1000 {
 		t.Errorf("got %d rows read, want at most 1000", read)
 	}
