@@ -24,6 +24,7 @@ var sessionSettings = map[string]string{
 	"plan_cache_mode":   "force_generic_plan",
 	"enable_seqscan":    "off",
 	"enable_bitmapscan": "off",
+	"jit":               "off", // A scan that cannot be avoided would now look costly enough for it.
 
 	"default_transaction_isolation": "read committed",
 	"lock_timeout":                  "250ms",   // A locked account must not keep a connection from the others.

@@ -167,3 +167,21 @@ func TestALockedAccountStopsNoOther(t *testing.T) {
 	})
 	admin.checkBooks(2 * accounts)
 }
+
+// A load hardly ever deadlocks, even without the order, because the statements are short.
+func TestAStatementLocksItsAccountsInOrder(t *testing.T) {
+	t.Parallel()
+	config := newSchema(t)
+	table, admin := openTable(t, config), newOperator(t, config)
+	admin.run(`INSERT INTO account SELECT unnest('{2,3,1}'::text[]), 'old', ''; ANALYZE account;
+		CREATE TABLE updated AS SELECT '' AS names;
+		CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE updated SET names = names || NEW.name; RETURN NEW; END';
+		CREATE TRIGGER note BEFORE UPDATE ON account FOR EACH ROW EXECUTE FUNCTION note()`)
+
+	var batches []*batch
+	for _, account := range []string{"3", "1", "2"} {
+		batches = append(batches, must(newBatch(account, "old", []byte("{}"), []outbox.Entry[Line]{{ID: "a"}})))
+	}
+	assert.Must(t, table.commitBatches(t.Context(), batches))
+	assert.Equal(t, admin.number("names::int FROM updated"), 123)
+}
