@@ -20,8 +20,8 @@ import (
 var program = command.Program{
 	Root: "..",
 	Sections: append(slices.Clip(postings.Sections),
-		retention, retentionThroughput, removal, throughput, fairness, lookups, writes, records, perrow.Loads, perrow.Section, growth, states,
-		pages, perrow.Index),
+		retention, retentionThroughput, removal, throughput, fairness, lookups, writes, records,
+		perrow.Loads, perrow.OwnTable, perrow.Section, pages, perrow.Index, growth, states),
 	Against:      against,
 	BuildWorkers: buildWorkers,
 }
