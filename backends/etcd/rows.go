@@ -182,8 +182,16 @@ func rowOf(kv *mvccpb.KeyValue, prefix string) durable.StoredRow {
 }
 
 func (e engine) Rows(ctx context.Context, key string) (rows []durable.StoredRow, err error) {
-	var held []*mvccpb.KeyValue
 	below := e.row(key, "")
+	held, err := e.oldestFirst(ctx, below)
+	for _, kv := range held {
+		rows = append(rows, rowOf(kv, below))
+	}
+	return rows, err
+}
+
+// oldestFirst returns the rows whose names begin with below, in the order in which they were written.
+func (e engine) oldestFirst(ctx context.Context, below string) (held []*mvccpb.KeyValue, err error) {
 	for from, first := "", true; first || from != ""; first = false {
 		var some []*mvccpb.KeyValue
 		if some, from, err = e.page(ctx, below, from); err != nil {
@@ -195,10 +203,7 @@ func (e engine) Rows(ctx context.Context, key string) (rows []durable.StoredRow,
 	slices.SortFunc(held, func(a, b *mvccpb.KeyValue) int {
 		return cmp.Or(cmp.Compare(a.CreateRevision, b.CreateRevision), cmp.Compare(place(a), place(b)))
 	})
-	for _, kv := range held {
-		rows = append(rows, rowOf(kv, below))
-	}
-	return rows, nil
+	return held, nil
 }
 
 func (e engine) RemoveRows(ctx context.Context, key string, fence backends.Fence, ids []string) error {
