@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/tables"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/outbox"
 )
 
 // restart runs the guide's program on a file that has had n deposits. Its first deposit repeats one of those.
@@ -61,7 +62,7 @@ func TestAgedLedgerIsMaintained(t *testing.T) {
 		const filled, removed = 600, 600
 		assert.Must(t, b.process(sheetstore.Tables(kind)...).Initialize(t.Context()))
 		b.fillLedger(*agedRows)
-		cutoff := time.Now().Add(time.Duration(removed*accounts-*agedRows-1) * depositEvery)
+		cutoff := firstKept(removed, *agedRows)
 
 		layout, err := sheetstore.NewLayout[Row](kind, "Time", "Cents", "Balance")
 		assert.Must(t, err)
@@ -75,9 +76,7 @@ func TestAgedLedgerIsMaintained(t *testing.T) {
 					t.Errorf("Backfill: got %d, %v, want %d", n, err, filled)
 				}
 				b.report("Backfill")
-				if err := removeOldRows(t.Context(), layout.Engine(db), "0", cutoff); err != nil {
-					t.Error(err)
-				}
+				equals(t, removed)(expireBefore(t.Context(), outbox.OnEngine[Row](layout.Engine(db)), cutoff))
 				b.report("removing old rows")
 			})
 			time.Sleep(5 * time.Minute)

@@ -45,11 +45,15 @@ type agedBook struct {
 	reported                 time.Time // guarded by mu
 }
 
-// withAgedBook is not parallel, because it replaces the default logger.
 func withAgedBook(t *testing.T, test func(*testing.T, *agedBook)) {
 	if *agedRows == 0 {
 		t.Skip("run make sheets-month")
 	}
+	onAgedBook(t, test)
+}
+
+// onAgedBook is not parallel, because it replaces the default logger.
+func onAgedBook(t *testing.T, test func(*testing.T, *agedBook)) {
 	defer slog.SetDefault(slog.Default())
 
 	synctest.Test(t, func(t *testing.T) {
@@ -164,9 +168,18 @@ func oldDeposit(i int) Deposit {
 }
 
 // fillLedger adds the rows of n deposits, one every ten seconds until now.
-func (b *agedBook) fillLedger(n int) {
+func (b *agedBook) fillLedger(n int) { b.fillLedgerOf(accounts, n) }
+
+// firstKept returns the cutoff that removes so many of the n rows that fillLedger has just added.
+func firstKept(removed, n int) time.Time {
+	return time.Now().Add(time.Duration(removed-n) * depositEvery).Truncate(time.Second)
+}
+
+// fillLedgerOf is fillLedger for any number of accounts, which take turns.
+func (b *agedBook) fillLedgerOf(accounts, n int) {
 	b.fill(rowsTable, n, func(i int) sheets.Row {
 		d, at := oldDeposit(i), time.Now().UTC().Add(time.Duration(i-n)*depositEvery)
+		d.Account = fmt.Sprint(i % accounts)
 		return sheets.Row{
 			"key": d.Account + "/" + d.ID, "record": d.Account, "id": d.ID, "format": 1, "_version": 1,
 			"Time": 25569 + float64(at.Unix())/86400, "Cents": 1, "Balance": i,

@@ -52,19 +52,21 @@ func TestOldRowsOfABusyAccountAreRemoved(t *testing.T) {
 		for ids := range slices.Chunk(numbered(old), old/2) {
 			l.mustProject(t, "a", ids...)
 		}
+		time.Sleep(time.Second)
+		cutoff := time.Now()
 		l.mustProject(t, "b", "1")
 		assert.Must(t, queue.SyncProjection(t.Context(), ledgerSheet))
 		time.Sleep(time.Hour)
 
 		b.SetFaults(slow)
-		lanes, cutoff := l.lanes(t, ferry.Config{}), time.Now()
+		lanes := l.lanes(t, ferry.Config{})
 		whileBusy, cancel := context.WithTimeout(t.Context(), recent*every)
 		defer cancel()
 		together(recent, func(i int) {
 			time.Sleep(time.Duration(i) * every)
 			assert.NoError(t, assert.Err(lanes.Submit(t.Context(), Deposit{fmt.Sprint("recent", i), "a", 1, time.Now()})))
 			if i == 5 {
-				assert.NoError(t, removeOldRows(whileBusy, engine, "a", cutoff))
+				equals(t, old)(expireBefore(whileBusy, l.table, cutoff))
 			}
 		})
 

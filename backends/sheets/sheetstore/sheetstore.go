@@ -49,6 +49,11 @@
 // Each commit, projection and row is a task in the queue until cleanup. Listings, Lag, Rows and
 // Delete read a whole table, so plan for thousands of keys.
 //
+// In package outbox, each Page reads the whole table too. Expire reads it once for all keys, which must
+// end within five minutes. It then removes up to 500 rows per batch of writes, and pauses for up to 30 s
+// before each. That takes a task per row and one per key, or up to three per row if another process
+// writes those keys meanwhile.
+//
 // # Limits
 //
 // A body, a view or a row must fit one task of the queue: just under 50,000 characters, escaped as a
@@ -81,6 +86,7 @@ type DB struct {
 	queue   *sheets.Queue
 	lanes   *ferry.Ferry[lane, operation, result]
 	flights flights
+	pause   expiryPause
 }
 
 // New returns a DB on queue. It reads and writes nothing, and panics if queue is nil.

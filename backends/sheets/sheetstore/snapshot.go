@@ -83,11 +83,17 @@ func (c change) task(old sheets.Row) sheets.Task {
 	return sheets.Update(rand.Text(), c.table, columnKey, version, c.written(old))
 }
 
-// written returns the fields with the key and the version that follows that of old.
+// stamp is a value for the field _version of a change, which is written in place of the next version.
+type stamp int64
+
+// written returns the fields with the key, and with their stamp or the version that follows that of old.
 func (c change) written(old sheets.Row) sheets.Row {
 	version, _ := ecma.Finite(old[columnVersion])
 	row := maps.Clone(c.fields)
 	row[columnKey], row[columnVersion] = c.key, version+1
+	if chosen, ok := c.fields[columnVersion].(stamp); ok {
+		row[columnVersion] = float64(chosen)
+	}
 	return row
 }
 
