@@ -282,3 +282,11 @@ func (d *DB) WriteThroughTogether(
 
 // Barriers returns how many waits for the standby d has begun.
 func (d *DB) Barriers() uint64 { return d.barrierLog.begun.Load() }
+
+// RowTexts returns the statements that page and expire rows, which Texts omits.
+func (d *DB) RowTexts() map[string]string {
+	return map[string]string{
+		"oldestFirst": d.rowSQL.oldestFirst, "newestFirst": d.rowSQL.newestFirst,
+		"countRows": d.rowSQL.count, "removeUnchanged": d.rowSQL.removeUnchanged,
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
+	"os"
 	"strings"
 	"testing"
 
@@ -19,6 +21,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/stable/rowstore"
 )
 
 // plan is a node of an executed plan.
@@ -104,6 +107,8 @@ func TestPlans(t *testing.T) {
 		t.Skip("fills tables")
 	}
 
+	index := string(assert.Value(os.ReadFile("rows_index.sql")))
+
 	t.Run("growing tables", func(t *testing.T) {
 		database, setup := explainedDatabase(t)
 		pooler := assert.Value(server.Pooler())
@@ -118,12 +123,20 @@ func TestPlans(t *testing.T) {
 		setup(analyze)
 		direct("skewed")
 		pooled("through PgBouncer")
+		setup(index)
+		direct("indexed")
+		pooled("indexed, through PgBouncer")
 	})
 
 	for name, history := range map[string][]string{
 		"empty tables":   {analyze},
 		"one row":        {addView, addOneRow, analyze},
 		"emptied tables": {addView, fmt.Sprintf(fill, 1, 200), analyze, deleteAll, analyze},
+
+		"nothing, indexed":        {index},
+		"empty tables, indexed":   {index, analyze},
+		"one row, indexed":        {index, addView, addOneRow, analyze},
+		"emptied tables, indexed": {index, addView, fmt.Sprintf(fill, 1, 200), analyze, deleteAll, analyze},
 	} {
 		t.Run("statistics of "+name, func(t *testing.T) {
 			database, setup := explainedDatabase(t)
@@ -179,14 +192,19 @@ func planChecker(t *testing.T, connString string) func(phase string) {
 	return func(phase string) {
 		clear(plans)
 		useRecords(t, db, phase)
+		usePages(t, db, "paged "+phase)
 		useLogs(t, db, phase)
 		all, _ := db.Texts()
 		maps.Copy(all, db.ThroughTexts())
+		maps.Copy(all, db.RowTexts())
 		for name, text := range all {
 			if len(plans[text]) == 0 && !strings.HasPrefix(text, "LOCK") && name != "takeTurn" {
 				t.Errorf("%s: %s has not run", phase, name)
 			}
 			for _, p := range plans[text] {
+				if strings.Contains(p.scans(), "view_row_order") && name != "oldestFirst" && name != "newestFirst" {
+					t.Errorf("%s: %s uses the index of pages%s", phase, name, p.scans())
+				}
 				if pages, rows := p.cost(); pages > 60+12*items[name] || rows > 10+2*items[name] {
 					t.Errorf("%s: %s touches %v pages and %v rows%s", phase, name, pages, rows, p.scans())
 					break
@@ -226,6 +244,26 @@ func useRecords(t *testing.T, db *postgres.DB, key string) {
 	}
 	assert.Must(t, e.RemoveRows(ctx, "hot", fence("hot"), both))
 	assert.Must(t, e.Delete(ctx, key, fence(key)))
+}
+
+// usePages reads first and deep pages. Without the index a page may read all rows of its key, so the key is then a short one.
+func usePages(t *testing.T, db *postgres.DB, key string) {
+	ctx, e := t.Context(), db.Engine("test")
+	assert.Must(t, e.Put(ctx, key, outboxtest.StoredRows("a", "b")))
+	assert.Equal(t, assert.Value(e.CountRows(ctx, key)), 2)
+
+	rows := assert.Value(e.PageRows(ctx, key, everyRow))
+	if assert.Value(e.RowsIndexed(ctx)) {
+		key = "hot"
+	}
+
+	for _, r := range []rowstore.Range{everyRow, {From: 600, To: math.MaxInt64}, {From: 1, To: 600}} {
+		for _, r.NewestFirst = range []bool{false, true} {
+			r.Limit = 5
+			assert.Value(e.PageRows(ctx, key, r))
+		}
+	}
+	assert.Value(e.RemoveUnchanged(ctx, append(rows, rowstore.Row{Key: "hot", ID: "700", Seq: 700})))
 }
 
 func useLogs(t *testing.T, db *postgres.DB, key string) {

@@ -1,0 +1,98 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/internal/stable/rowstore"
+)
+
+var _ rowstore.Pager = engine{}
+
+// rowQueries has the statements that page and expire rows. They follow the rules of [queries].
+type rowQueries struct {
+	oldestFirst, newestFirst, count, removeUnchanged string
+}
+
+func newRowQueries(schema string) rowQueries {
+	// Arguments: kind, key, lowest and highest seq, limit or 0, whether bodies are omitted. Every row has seq > 0, but only
+	// a statement that says so can use the index of rows_index.sql. No other may: a lookup by ID would read the key's history.
+	const page = `
+SELECT id, seq, CASE WHEN NOT $6::bool THEN body END FROM SCHEMA.view_row
+WHERE kind = $1::text AND key = $2::text AND seq > 0 AND seq BETWEEN $3::bigint AND $4::bigint`
+
+	r := placeholdersOf(schema)
+	return rowQueries{
+		oldestFirst: r.Replace(page + ` ORDER BY seq LIMIT nullif($5::bigint, 0)`),
+		newestFirst: r.Replace(page + ` ORDER BY seq DESC LIMIT nullif($5::bigint, 0)`),
+
+		// Arguments: kind, key.
+		count: r.Replace(`
+SELECT count(*) FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text`),
+
+		// Arguments: kind; and for the rows: keys, ids, seqs, bodies. It waits for no row, so it cannot deadlock, whatever
+		// the order in which others lock theirs. The store locks a row only to delete it.
+		removeUnchanged: r.Replace(`
+WITH held AS MATERIALIZED (
+	SELECT found.* FROM unnest($2::text[], $3::text[], $4::bigint[], $5::bytea[]) AS seen (key, id, seq, body), LATERAL (
+		SELECT ctid AS at, key, id FROM SCHEMA.view_row
+		WHERE kind = $1::text AND key = seen.key AND id = seen.id AND seq = seen.seq AND body = coalesce(seen.body, '')
+		FOR UPDATE SKIP LOCKED
+	) AS found
+), gone AS (
+	DELETE FROM SCHEMA.view_row WHERE ` + rowsAt(`SELECT at FROM held`, `kind = $1::text AND (key, id) IN (SELECT key, id FROM held)`) + `
+	RETURNING 1
+)
+SELECT count(*) FROM gone`),
+	}
+}
+
+// PageRows implements [rowstore.Pager].
+func (e engine) PageRows(ctx context.Context, key string, r rowstore.Range) ([]rowstore.Row, error) {
+	sql := e.rowSQL.oldestFirst
+	if r.NewestFirst {
+		sql = e.rowSQL.newestFirst
+	}
+
+	columns := func(row *rowstore.Row) []any {
+		row.Key = key
+		return []any{&row.ID, &row.Seq, &row.Body}
+	}
+	return queryRows(ctx, e, columns, sql, key, r.From, r.To, r.Limit, r.OmitBodies)
+}
+
+// CountRows implements [rowstore.Pager].
+func (e engine) CountRows(ctx context.Context, key string) (int, error) {
+	counts, err := queryColumn[int](ctx, e, e.rowSQL.count, key)
+	if err != nil {
+		return 0, err
+	}
+	return counts[0], nil
+}
+
+// RemoveUnchanged implements [rowstore.Remover], in one transaction.
+func (e engine) RemoveUnchanged(ctx context.Context, rows []rowstore.Row) (int, error) {
+	var (
+		keys, ids []string
+		seqs      []int64
+		bodies    [][]byte
+	)
+	for _, row := range rows {
+		if err := e.check(row.Key, row.ID); err != nil {
+			return 0, classify(ctx, err)
+		}
+
+		keys = append(keys, row.Key)
+		ids = append(ids, row.ID)
+		seqs = append(seqs, row.Seq)
+		bodies = append(bodies, row.Body)
+	}
+
+	var removed int
+	scanCount := func(result pgx.Rows) error { return result.Scan(&removed) }
+	if err := e.transact(ctx, statement{e.rowSQL.removeUnchanged, []any{e.kind, keys, ids, seqs, bodies}, scanCount}); err != nil {
+		return 0, classify(ctx, err)
+	}
+	return removed, nil
+}
