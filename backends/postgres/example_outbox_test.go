@@ -25,13 +25,17 @@ import (
 type Deposit struct {
 	ID, Account string
 	Cents       int64
+	Time        time.Time // The step is pure, so it reads no clock.
 }
 
 // Wallet is the state of a key. It is a struct, so that it can get more fields.
 type Wallet struct{ Balance int64 }
 
 // Receipt is the row of an accepted deposit.
-type Receipt struct{ Cents, Balance int64 }
+type Receipt struct {
+	Cents, Balance int64
+	Time           time.Time
+}
 
 func book(w Wallet, d Deposit) (next Wallet, row Receipt, rejection error) {
 	if d.ID == "" {
@@ -41,22 +45,29 @@ func book(w Wallet, d Deposit) (next Wallet, row Receipt, rejection error) {
 		return w, Receipt{}, errors.New("insufficient funds")
 	}
 	w.Balance += d.Cents
-	return w, Receipt{Cents: d.Cents, Balance: w.Balance}, nil
+	return w, Receipt{Cents: d.Cents, Balance: w.Balance, Time: d.Time}, nil
 }
 
 var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{WriteThrough: true})
 
+// now stands in for time.Now, so that the output is always the same.
+func now() time.Time { return time.Date(2030, 5, 1, 9, 0, 0, 0, time.UTC) }
+
 // An outbox behind an HTTP handler gets a deposit, its duplicate, an overdraft and an account that PostgreSQL cannot store.
+// It also serves a statement in pages, and expires receipts after 90 days.
 func Example_outbox() {
 	if err := exampleOutbox(context.Background(), os.Getenv("DATABASE_URL")); err != nil {
 		fmt.Println(err)
 	}
 
 	// Output:
-	// 200 {"Cents":500,"Balance":500}
-	// 200 {"Cents":500,"Balance":500}
+	// 200 {"Cents":500,"Balance":500,"Time":"2030-05-01T09:00:00Z"}
+	// 200 {"Cents":500,"Balance":500,"Time":"2030-05-01T09:00:00Z"}
 	// 422 insufficient funds
 	// 400 the deposit cannot be stored
+	// 200 {"entries":[{"id":"a","row":{"Cents":500,"Balance":500,"Time":"2030-05-01T09:00:00Z"}}],"next":""}
+	// 400 bad account or cursor
+	// expired: 1 <nil>
 }
 
 func exampleOutbox(ctx context.Context, address string) error {
@@ -78,6 +89,11 @@ func exampleOutbox(ctx context.Context, address string) error {
 
 	engine := db.Kind("wallets")
 	table := outbox.OnEngine[Receipt](engine)
+	err = table.CreateIndex(ctx)
+	if err != nil {
+		return err
+	}
+
 	sweeper := outbox.NewSweeper(write, table)
 	lanes := ferry.PerKey(ferry.Config{}, func(d Deposit) string { return d.Account }, write.Provide(table).Call)
 
@@ -89,12 +105,19 @@ func exampleOutbox(ctx context.Context, address string) error {
 
 	mux := http.NewServeMux()
 	mux.Handle("POST /wallets/{account}/deposits", depositHandler(lanes))
+	mux.Handle("GET /wallets/{account}/statement", statementHandler(table))
 
 	// A real program runs an http.Server here, and shuts it down before it closes the lanes.
 	sendDeposit(mux, "a", "/wallets/ann/deposits?cents=500")
 	sendDeposit(mux, "a", "/wallets/ann/deposits?cents=500")
 	sendDeposit(mux, "b", "/wallets/ann/deposits?cents=-900")
 	sendDeposit(mux, "c", "/wallets/%00/deposits?cents=1")
+	printResponse(mux, httptest.NewRequest("GET", "/wallets/ann/statement", nil))
+	printResponse(mux, httptest.NewRequest("GET", "/wallets/ann/statement?cursor=nonsense", nil))
+
+	// A real program does this once a day.
+	removed, err := expireReceipts(ctx, table, now().AddDate(0, 0, 91))
+	fmt.Println("expired:", removed, err)
 
 	closeCtx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -112,7 +135,7 @@ func depositHandler(lanes *ferry.Ferry[string, Deposit, outbox.Outcome[Receipt]]
 		ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 		defer cancel()
 
-		outcome, err := lanes.Submit(ctx, Deposit{r.Header.Get("Idempotency-Key"), r.PathValue("account"), cents})
+		outcome, err := lanes.Submit(ctx, Deposit{r.Header.Get("Idempotency-Key"), r.PathValue("account"), cents, now()})
 		switch {
 		case failure.IsBadInput(err):
 			http.Error(w, "the deposit cannot be stored", http.StatusBadRequest)
@@ -128,10 +151,39 @@ func depositHandler(lanes *ferry.Ferry[string, Deposit, outbox.Outcome[Receipt]]
 	}
 }
 
+// statementHandler serves the latest 20 receipts. For older ones, the client passes "next" as the cursor.
+func statementHandler(table *outbox.Store[Receipt]) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		query := outbox.PageQuery{Size: 20, NewestFirst: true, Cursor: r.FormValue("cursor")}
+		entries, next, err := table.Page(r.Context(), r.PathValue("account"), query)
+		switch {
+		case failure.IsBadInput(err):
+			http.Error(w, "bad account or cursor", http.StatusBadRequest)
+		case err != nil:
+			slog.Warn("statement failed", "error", err)
+			http.Error(w, "retry later", http.StatusServiceUnavailable)
+		default:
+			w.Header().Set("Content-Type", "application/json")
+			json.NewEncoder(w).Encode(map[string]any{"entries": entries, "next": next})
+		}
+	}
+}
+
+// expireReceipts also forgets the receipts' IDs, so a deposit that is retried after 90 days is booked again.
+func expireReceipts(ctx context.Context, table *outbox.Store[Receipt], today time.Time) (removed int, err error) {
+	cutoff := today.AddDate(0, 0, -90)
+	return table.Expire(ctx, func(_ string, e outbox.Entry[Receipt]) bool {
+		return !e.Row.Time.IsZero() && e.Row.Time.Before(cutoff) // A row without a time is not old.
+	})
+}
+
 func sendDeposit(handler http.Handler, id, target string) {
 	request := httptest.NewRequest("POST", target, nil)
 	request.Header.Set("Idempotency-Key", id)
+	printResponse(handler, request)
+}
 
+func printResponse(handler http.Handler, request *http.Request) {
 	response := httptest.NewRecorder()
 	handler.ServeHTTP(response, request)
 	fmt.Print(response.Code, " ", response.Body)
