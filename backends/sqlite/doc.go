@@ -87,6 +87,10 @@
 // IMMEDIATE, secure_delete, fullfsync and checkpoint_fullfsync. On Linux, modernc.org/sqlite.Fdatasync speeds up
 // commits; it is left to you because it affects the whole process.
 //
+// The file rows_index.sql has the optional index that outbox.Store.CreateIndex builds in one transaction.
+// Meanwhile reads go on, the writes of the same DB wait, and those of other processes are rejected after
+// Config.BusyTimeout. An interrupted build leaves nothing behind.
+//
 // # Backup
 //
 // Never copy an open file with cp, and never restore while a process is running, because either can

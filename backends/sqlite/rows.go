@@ -25,6 +25,9 @@ const (
 //
 // It names its index, because seq is the rowid, and SQLite might walk through the rows of all keys to save a sort. So
 // it cannot be prepared in advance: any process may create or drop the optional index.
+//
+// A plus sign hides a value from the planner. If the samples of ANALYZE told it that the key has many rows, it would
+// choose a skip-scan, and sort them all.
 func pageSQL(indexes rowIndexes, r rowstore.Range) string {
 	direction, body := "ASC", "body"
 	if r.NewestFirst {
@@ -36,12 +39,12 @@ func pageSQL(indexes rowIndexes, r rowstore.Range) string {
 
 	if indexes.bySeq != "" {
 		// The index needs seq > 0. That comes last, because SQLite begins its search at the first of two lower bounds.
-		return fmt.Sprintf(`SELECT id, seq, %s FROM row %s WHERE kind = ? AND key = ? AND seq >= ? AND seq <= ? AND seq > 0
+		return fmt.Sprintf(`SELECT id, seq, %s FROM row %s WHERE kind = +? AND key = +? AND seq >= +? AND seq <= +? AND seq > 0
 			ORDER BY seq %s LIMIT ?`, body, indexedBy(indexes.bySeq), direction)
 	}
 
 	// The index of IDs also has seq, so only the bodies of the page are read.
-	ids := fmt.Sprintf(`SELECT id, seq FROM row %s WHERE kind = ? AND key = ? AND +seq BETWEEN ? AND ?
+	ids := fmt.Sprintf(`SELECT id, seq FROM row %s WHERE kind = +? AND key = +? AND +seq BETWEEN ? AND ?
 		ORDER BY +seq %s LIMIT ?`, indexedBy(indexes.byID), direction)
 	if !r.OmitBodies {
 		body = "(SELECT body FROM row WHERE row.seq = page.seq)"
