@@ -193,10 +193,17 @@ func planChecker(t *testing.T, connString string) func(phase string) {
 		clear(plans)
 		useRecords(t, db, phase)
 		usePages(t, db, "paged "+phase)
-		useLogs(t, db, phase)
 		all, _ := db.Texts()
 		maps.Copy(all, db.ThroughTexts())
 		maps.Copy(all, db.RowTexts())
+
+		// The index cannot affect the statements of other tables, and those of logs take most of the time.
+		if assert.Value(db.Engine("test").RowsIndexed(t.Context())) {
+			maps.DeleteFunc(all, func(_, text string) bool { return !strings.Contains(text, "view_row") })
+		} else {
+			useLogs(t, db, phase)
+		}
+
 		for name, text := range all {
 			if len(plans[text]) == 0 && !strings.HasPrefix(text, "LOCK") && name != "takeTurn" {
 				t.Errorf("%s: %s has not run", phase, name)
