@@ -32,6 +32,10 @@
 // table, and gets its first row. Commits therefore fail while the rows cannot be read, and deleting a
 // row forgets its ID. For a view that cannot be read back, such as a topic, set [Config].Window.
 //
+// # Reading and removing rows
+//
+// On a bundled store, use [Store.Page] and [Store.Expire], which docs/rows.md describes.
+//
 // # Failures
 //
 // A row that is written leaves the outbox even if others fail, so rows may reach the table in any order.

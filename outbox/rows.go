@@ -50,11 +50,11 @@ func (s *Store[Row]) Page(ctx context.Context, key string, query PageQuery) (ent
 //
 // A row that cannot be decoded stays, with all later rows of its key, and the other keys go on. The error then wraps
 // backends.ErrUndecodable, and names up to ten such rows. An error of the store ends the call. It is safe to interrupt Expire, to
-// repeat it, and to run it in several processes.
+// repeat it, and to run it in several processes. If others remove rows of a key meanwhile, some old ones may be left for the next call.
 //
 // A transaction removes at most 500 rows. On SQLite, PostgreSQL and MongoDB, the memory of Expire is constant with
 // [Store.CreateIndex], and otherwise holds the IDs of one key. On etcd it holds the rows of one key. On Google Sheets it holds the table,
-// which it reads once.
+// which it reads once, and it pauses for up to 30 s before each transaction.
 //
 // On your own engine, or behind a wrapper without Unwrap, Expire reads all rows of each key, and needs the record's fence to remove
 // any. After 100 conflicts in a row it reports the key and goes on. Two processes may there both count a row.

@@ -42,8 +42,9 @@ var (
 	ErrOverflow = errors.New("the balance would overflow")
 )
 
-// writeConfig takes effect only on a table that [outbox.Atomic] has wrapped.
-var writeConfig = outbox.Config{WriteThrough: true, CacheBytes: 16 << 20}
+// writeConfig takes effect only on a table that [outbox.Atomic] has wrapped. MaxRequest is a ferry's default
+// MaxBatch, so that the largest batches use the sixth request too.
+var writeConfig = outbox.Config{WriteThrough: true, CacheBytes: 16 << 20, MaxRequest: 256}
 
 // Write is the pipeline.
 var Write = outbox.New(func(p Posting) string { return p.ID }, post, writeConfig)

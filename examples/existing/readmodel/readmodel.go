@@ -8,13 +8,9 @@
 // Keep the kind, because its records have the balances. A Table finds duplicates only among its own lines, so the old
 // rows must be copied, and the old and the new program must never run together.
 //
-//  1. Install schema.sql, and the view goferry_rows from rows.sql of package postgres.
-//  2. Stop every process that uses the kind, including sweepers, and wait until pg_stat_activity shows none of their sessions.
-//  3. Run copy_rows.sql. If it fails, it has copied nothing, and you can start the old program again.
-//  4. Start the new program. Its sweeper inserts the rows that were still waiting. The old program would now book retries again.
-//  5. Remove the old rows: call Expire of outbox.OnEngine with a function that always returns true.
+// docs/rows.md#moving-rows-to-a-typed-table has the steps, which use copy_rows.sql.
 //
-// If the lines get a database of their own, install schema.sql in both, and run this after step 3. Then drop those three
+// If the lines get a database of their own, install schema.sql in both, and run this after copy_rows.sql. Then drop those three
 // tables in the database of the records.
 //
 //	pg_dump "$DATABASE_URL" --data-only --table=line --file=line.sql &&

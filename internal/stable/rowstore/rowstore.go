@@ -75,6 +75,6 @@ type Scanner interface {
 	Remover
 
 	// ScanRows yields every row that exists throughout, once. Those of each key are in the order of the engine's Rows, and
-	// keys may be interleaved. The loop's body may call the engine. An error ends the sequence.
+	// keys may be interleaved. The loop's body may call the engine. An error ends the sequence. It may omit the keys that have no record.
 	ScanRows(ctx context.Context) iter.Seq2[Row, error]
 }

@@ -87,6 +87,9 @@ func (r *run) byScan(ctx context.Context, scanner rowstore.Scanner) error {
 		if err != nil {
 			return enginecall.Error(ctx, op, nil, err)
 		}
+		if err := backends.Ended(ctx, op, nil); err != nil {
+			return err
+		}
 		if finished[row.Key] {
 			continue
 		}
