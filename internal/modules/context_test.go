@@ -67,7 +67,7 @@ func contextKeys(file *ast.File) (keys []string) {
 			switch callee := types.ExprString(call.Fun); {
 			case callee == "context.WithValue":
 				keys = append(keys, keyName(file, call.Args[1], params))
-			case strings.HasSuffix(callee, ".Value") && len(call.Args) == 1:
+			case strings.HasSuffix(callee, ".Value") && callee != "assert.Value" && len(call.Args) == 1:
 				keys = append(keys, keyName(file, call.Args[0], params))
 			}
 		}

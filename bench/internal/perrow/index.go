@@ -1,7 +1,6 @@
 package perrow
 
 import (
-	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
 )
 
