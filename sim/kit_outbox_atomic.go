@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/pipeline/atomictable"
@@ -14,8 +15,8 @@ import (
 
 // atomicCommitOf returns the sixth request of table, or nil if table is not a result of [outbox.Atomic].
 func atomicCommitOf[Row any](table outbox.Table[Row]) atomictable.Commit[outbox.Entry[Row]] {
-	if atomic, ok := table.(atomictable.Table[outbox.Entry[Row]]); ok {
-		return atomic.AtomicCommit()
+	if sixth, ok := table.(atomictable.Table[outbox.Entry[Row]]); ok {
+		return sixth.AtomicCommit()
 	}
 	return nil
 }
@@ -31,7 +32,7 @@ type atomicChecks[Row any] struct {
 	newKey    func() string
 	refuseRow func(table outbox.Table[Row], key, id string) (allow func()) // It may be nil.
 
-	bodies int // How many were made.
+	bodies atomic.Int64 // How many were made.
 }
 
 const (
@@ -43,6 +44,7 @@ const (
 func (c *atomicChecks[Row]) checkAll(ctx context.Context) error {
 	for _, check := range []func(ctx context.Context, key string) error{
 		c.checkTokens, c.checkNotPending, c.checkDuplicates, c.checkLargest, c.checkRefusedRow, c.checkNames, c.checkCancelled,
+		c.checkTogether,
 	} {
 		if err := check(ctx, c.newKey()); err != nil {
 			return fmt.Errorf("the commit of outbox.Atomic %w", err)

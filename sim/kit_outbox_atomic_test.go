@@ -32,6 +32,7 @@ const (
 	commitKeepsToken      = "commit returns the old token"
 	commitShortensID      = "commit shortens a long ID"
 	commitDropsField      = "commit loses a field"
+	commitUsesOtherKey    = "commit stores its rows under another key"
 	commitSetsFlag        = "commit leaves the key pending"
 	commitCutsOff         = "commit writes only 25 rows"
 	commitCutsBody        = "commit shortens a long body"
@@ -128,6 +129,8 @@ func (s *sixRequests) newRows(key string, entries []outbox.Entry[tableRow]) (map
 			entry.ID = entry.ID[:min(len(entry.ID), longestID)]
 		case commitDropsField:
 			entry.Row.Extra = ""
+		case commitUsesOtherKey:
+			key = "other"
 		}
 
 		at := [2]string{key, entry.ID}

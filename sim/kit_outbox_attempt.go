@@ -52,8 +52,7 @@ func (c *atomicChecks[Row]) send(ctx context.Context, a *atomicAttempt[Row]) {
 	ctx, cancel := context.WithTimeout(ctx, patience) // A driver may retry what its server rejects.
 	defer cancel()
 
-	c.bodies++
-	body := fmt.Appendf(nil, `{"version":%d,"state":%s}`, c.bodies, jsonOf(a.state))
+	body := fmt.Appendf(nil, `{"version":%d,"state":%s}`, c.bodies.Add(1), jsonOf(a.state))
 	a.next, a.err = c.commit(ctx, a.key, a.token, body, a.entries)
 }
 
