@@ -17,19 +17,21 @@ import (
 // testDatabase is the connection string of a database in which the tests may create schemas.
 var testDatabase = os.Getenv("TEST_DATABASE_URL")
 
-func TestKit(t *testing.T) {
+func TestKit(t *testing.T) { testKit(t, openUnshared) }
+
+func openUnshared(t *testing.T, config *pgxpool.Config) outbox.Table[Line] {
+	table := openTable(t, config)
+	return outbox.Atomic(table, table.Commit)
+}
+
+func testKit(t *testing.T, open func(*testing.T, *pgxpool.Config) outbox.Table[Line]) {
 	t.Parallel()
 	if testDatabase == "" {
 		t.Skip("needs TEST_DATABASE_URL")
 	}
 
 	config := newSchema(t)
-	open := func(t *testing.T) outbox.Table[Line] {
-		table := openTable(t, config)
-		return outbox.Atomic(table, table.Commit)
-	}
-
-	kit := sim.ForOutbox(open, writeConfig, lineOf)
+	kit := sim.ForOutbox(func(t *testing.T) outbox.Table[Line] { return open(t, config) }, writeConfig, lineOf)
 	kit.Histories = 20
 	kit.Test(t)
 }

@@ -51,20 +51,6 @@ func configOf(s *pgserver.Server) *pgxpool.Config {
 	return must(pgxpool.ParseConfig(s.ConnString("postgres")))
 }
 
-func openUnshared(t *testing.T, config *pgxpool.Config) outbox.Table[Line] {
-	table := openTable(t, config)
-	return outbox.Atomic(table, table.Commit)
-}
-
-// openShared returns a table on which even a lone commit takes the shared statement, so that the kit checks that one.
-func openShared(t *testing.T, config *pgxpool.Config) outbox.Table[Line] {
-	table := openTable(t, config)
-	shared := Share(table)
-	shared.callers.Add(1)
-	t.Cleanup(shared.Close)
-	return outbox.Atomic(table, shared.Commit)
-}
-
 // process books a cent.
 type process func(ctx context.Context, account, id string) (outbox.Outcome[Line], error)
 

@@ -1,10 +1,11 @@
 // Package owntable is a ledger on package outbox whose records and rows are both PostgreSQL tables of your own.
 // Most batches take one round trip.
 //
-// Copy the directory, add schema.sql to your migrations, and start as example_test.go does. table.go has the six
-// requests. shared.go lets accounts share a statement, and no other file needs it.
+// Copy it as goferry's examples/README.md says, and add schema.sql to your migrations. table.go has the six requests.
+// shared.go lets accounts share a statement, and you can delete it together with kit_shared_test.go.
 //
-// kit_test.go tests the copy while you change its columns. The other tests need goferry's own test servers.
+// The two tests of the kit check the copy while you change its columns. The others need goferry's own test servers, so
+// they are not copied. Among them is example_test.go, which shows how a program starts.
 package owntable
 
 import (
