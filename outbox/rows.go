@@ -22,7 +22,8 @@ type PageQuery struct {
 //
 // A cursor is text that needs no escaping in a URL. It works in any process, for the same key and order, and does not expire. It
 // is neither secret nor signed, and cannot select another key's rows. For a bad cursor or size, failure.IsBadInput is true of the
-// error. A page fails with backends.ErrUndecodable if one of its own rows cannot be decoded.
+// error. A cursor from another kind or store, even the source of a ferryctl copy, may go unnoticed and select the wrong page.
+// A page fails with backends.ErrUndecodable if one of its own rows cannot be decoded.
 //
 // The pages have each row that exists throughout exactly once, even if the rows at a cursor are removed. A row that is written or
 // removed meanwhile may or may not appear, so pages are no feed of changes. A last page is empty if its rows were removed.
