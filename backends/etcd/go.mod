@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/etcd
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20261231232817-eb2cd07de871
+	github.com/goferry/goferry v0.0.0-20270101021141-d001e0bdc3aa
 	go.etcd.io/etcd/api/v3 v3.7.3
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/zap v1.28.0
