@@ -18,6 +18,7 @@ var releases = []string{
 	"d5a755d61100d6849095f39220f5f1033c76e523",
 	"7337d578b92f708c23c61386abe10c6e2772b7c0",
 	"defef71edcb106cf09032a6d2b2afc31c31c2bcb",
+	"a9de4513a841d227fb1cdbbb4136975ec233da22",
 }
 
 // redefined has the directories whose examples in 0.1 use a name that 0.2 defines differently. No code can satisfy
