@@ -100,7 +100,11 @@ func IsPermanent(err error) bool {
 // backends.ErrTooLarge, ferry.ErrKey, ferry.ErrWeight, goferry.ErrInvalid, or an error of yours whose
 // method BadInput returns true. If errors were joined, one such cause is enough.
 //
-// It is false if a ferry has failed several inputs together, without finding out which of them is bad.
+// In doubt it is false. So it is if several inputs have failed together, in a ferry or in a direct call of a pipeline, or
+// if earlier inputs have filled the key's record. An outbox, a service and the bundled databases blame an input for a write
+// above the store's limit only if the record had at most 128 bytes, or a sixteenth of that write. If you write the Write of a
+// fold, report a full record with an error from [New].
+//
 // Like [IsNotWritten], it knows nothing of earlier calls, such as one to a build with higher limits.
 func IsBadInput(err error) bool {
 	blamesInput := ask(err, badInput.BadInput, either)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/badinput"
 	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
 )
 
@@ -60,6 +61,18 @@ func (d Definition) stateLimitAfter(stored envelope.JSON) limit {
 	l := stateLimit
 	l.bytes = max(strictest(d.MaxStateBytes), len(stored))
 	return l
+}
+
+// checkNextState rejects next if it may not replace stored. The command is to blame for the size only if what it adds
+// exceeds MaxStateBytes by itself. Otherwise earlier commands have filled the state, which is the operator's problem.
+func (d Definition) checkNextState(stored, next envelope.JSON) error {
+	err := d.stateLimitAfter(stored).checkEncoded(next)
+
+	growth := len(next) - len(stored)
+	if errors.Is(err, backends.ErrTooLarge) && growth <= strictest(d.MaxStateBytes) {
+		return badinput.Shared(err)
+	}
+	return err
 }
 
 // weigher returns the function that gives the lanes the weight of a request: the length of its command's JSON. The

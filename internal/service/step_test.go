@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
@@ -318,5 +319,20 @@ func TestAStateAboveItsLimitMayStayButNotGrow(t *testing.T) {
 		b.apply("a", change{Add: 1})
 		assert.ErrorIs(db, assert.Err(b.submit("a", "grow", change{Add: 90})), backends.ErrTooLarge)
 		assert.Equal(db, b.balance("a"), 11)
+	})
+}
+
+func TestAFullStateBlamesNoCommand(t *testing.T) {
+	run(t, func(db *database) {
+		var seen []any
+		values := map[string]any{"fill": strings.Repeat("x", 30), "add 50": strings.Repeat("x", 80), "add 51": strings.Repeat("x", 81)}
+		b := db.open(func(d *service.Definition) { d.MaxStateBytes = 50 }, holding(values, &seen))
+		b.apply("a", change{Note: "fill"})
+
+		for note, bad := range map[string]bool{"add 50": false, "add 51": true} {
+			_, err := b.submit("a", note, change{Note: note})
+			assert.ErrorIs(db, err, backends.ErrTooLarge)
+			assert.Equal(db, failure.IsBadInput(err), bad)
+		}
 	})
 }

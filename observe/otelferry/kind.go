@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -57,7 +58,14 @@ func needsOperator(err error) bool {
 	if each, ok := any(err).(ferry.InputErrors); ok { // If it is wrapped, it has failed the whole batch.
 		return slices.ContainsFunc(each, needsOperator)
 	}
-	return err != nil && !failure.IsBadInput(err) && !errors.Is(err, context.Canceled)
+	return err != nil && !failure.IsBadInput(err) && !isBadRead(err) && !errors.Is(err, context.Canceled)
+}
+
+// isBadRead reports whether a fold could not read because of a bad key or ID. A ferry does not split such a batch, so if it
+// has several inputs, its error blames none of them.
+func isBadRead(err error) bool {
+	failed, ok := errors.AsType[*fold.Error](err)
+	return ok && failed.Phase == fold.Reading && failure.IsBadInput(&fold.Error{Unknown: failed.Unknown, Err: failed.Err})
 }
 
 func is(target error) func(error) bool {
