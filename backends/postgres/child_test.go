@@ -24,6 +24,7 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"serve and write batches": serving(writeBatches),
 	"serve and write through": serving(writeReceipts),
 	"serve and write cached":  serving(writeCachedReceipts),
+	"serve and write shared":  serving(writeSharedReceipts),
 	"write long":              childLongLog,
 	"migrate":                 childMigrate,
 	"freeze":                  childFreeze,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/servicetest"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
@@ -61,6 +62,16 @@ func TestPooler(t *testing.T) {
 				checksCachedIDs(t, db)
 				commitsWhileRowsAreLocked(t, db, writeThrough)
 				rejectsRows(t, db, addRowCheck, dropRowCheck)
+			})
+			t.Run("shared keys", func(t *testing.T) {
+				t.Parallel()
+				config := newSchema(t)
+				var fleet []*replica
+				for range 3 {
+					fleet = append(fleet, newReplica(t, open(t, newPool(t, pooler.ConnString("postgres"), set), config), sharedKeys, 0))
+				}
+				commitsWhileRowsAreLocked(t, fleet[0].db, sharedKeys)
+				assert.Equal(t, runFleet(t, 10, fleet...), 0)
 			})
 			t.Run("witnesses", func(t *testing.T) {
 				t.Parallel()

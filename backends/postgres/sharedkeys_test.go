@@ -1,0 +1,121 @@
+package postgres_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/sim"
+)
+
+var sharedKeys = outbox.Config{SharedKeys: true}
+
+func writeSharedReceipts(db *postgres.DB) error {
+	store := newReceipts(db)
+	return sim.ForOutbox(func(*testing.T) *receiptStore { return store }, sharedKeys, outboxtest.ReceiptOf).WriteForever(store)
+}
+
+func TestSharedKeysKit(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("kills servers")
+	}
+	testOutboxKit(t, sharedKeys, newReceipts, "serve and write shared")
+	t.Run("step", func(t *testing.T) { outboxtest.StepKit(t, sharedKeys, newDB(t, nil).Kind("steps")) })
+}
+
+// In virtual time, no step is late.
+func TestRoundTripsOfSharedKeys(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		config outbox.Config
+		pool   int32
+		want   string
+	}{
+		{sharedKeys, 3, "[2 2 2 2]"}, // The last is the ROLLBACK.
+		{outbox.Config{SharedKeys: true, Window: 5}, 3, "[2 2 2 2]"},
+		{outbox.Config{SharedKeys: true, CacheBytes: 1 << 20}, 3, "[2 2 2 2]"},
+		{sharedKeys, 2, "[3 3 3 1]"}, // Without a round, the connection prepares each write once.
+		{writeThrough, 3, "[3 3 3 1]"},
+	}
+	for _, test := range tests {
+		config := newSchema(t)
+		synctest.Test(t, func(t *testing.T) {
+			var sent statements
+			store := newReceipts(open(t, newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) {
+				c.ConnConfig.Tracer = &sent
+				c.MaxConns = test.pool
+			}), config))
+			synctest.Wait()
+
+			var trips []int64
+			for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}, {"a"}} {
+				sent.trips.Store(0)
+				assert.Value(outboxtest.Pay(t.Context(), store, test.config, "k", ids...))
+				synctest.Wait()
+				trips = append(trips, sent.trips.Load())
+			}
+			assert.Equal(t, fmt.Sprint(trips), test.want)
+		})
+	}
+}
+
+// No virtual time passes, so the limit of the round is not what ends it.
+func TestABatchThatFailsLeavesItsRoundAtOnce(t *testing.T) {
+	t.Parallel()
+	config := newSchema(t)
+	step := func(n int, id string) (int, string, error) {
+		switch id {
+		case "panic":
+			panic("in the step")
+		case "reject":
+			return n, "", errors.New("rejected")
+		}
+		return n + 1, "\xff", nil
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		db := open(t, newPool(t, server.ConnString("postgres"), nil), config)
+		assert.Value(db.Engine("test").CommitWithRows(t.Context(), "damaged", 0, []byte("{"), nil))
+		write := outbox.New(identity[string], step, sharedKeys).Provide(outbox.OnEngine[string](db.Kind("test")))
+
+		call := func(key, id string) error {
+			_, err := write.Call(t.Context(), key, []string{id})
+			synctest.Wait()
+			assert.Equal(t, db.Pool().Stat().AcquiredConns(), 0)
+			return err
+		}
+		assert.ErrorContains(t, call("k", "panic"), "in the step")
+		assert.NoError(t, call("k", "reject"))
+		assert.Equal(t, failure.IsBadInput(call("k", "bad row")), true)
+		assert.Equal(t, failure.IsBadInput(call("k", "bad ID\x00")), true)
+		assert.ErrorIs(t, call("damaged", "a"), backends.ErrUndecodable)
+	})
+}
+
+func TestSharedKeysInEachQueryMode(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("repeats tests in each mode")
+	}
+	for _, mode := range []pgx.QueryExecMode{
+		pgx.QueryExecModeCacheStatement, pgx.QueryExecModeCacheDescribe, pgx.QueryExecModeDescribeExec,
+		pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol,
+	} {
+		t.Run(mode.String(), func(t *testing.T) {
+			db := newDB(t, func(c *pgxpool.Config) { c.ConnConfig.DefaultQueryExecMode = mode })
+			useRounds(t, db, "it's a key")
+			commitsWhileRowsAreLocked(t, db, sharedKeys)
+		})
+	}
+}
