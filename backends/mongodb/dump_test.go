@@ -15,7 +15,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// These tests follow the procedures in docs/operations.md.
+// These tests follow the procedures in docs/restoring.md.
 
 func tool(t *testing.T, name string, args ...string) {
 	t.Helper()

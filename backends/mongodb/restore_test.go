@@ -52,7 +52,7 @@ func TestDroppedIndex(t *testing.T) {
 	droppedIndex(t, newDB(t, replicaSet))
 }
 
-// droppedIndex drops the index under the running h, and creates it as docs/operations.md says.
+// droppedIndex drops the index under the running h, and creates it as docs/restoring.md says.
 func droppedIndex(t *testing.T, h *handle) {
 	assert.Must(t, h.database.Collection("goferry").Indexes().DropOne(t.Context(), "tags"))
 	h.add(t, "k", 1)

@@ -88,11 +88,11 @@ func (d database) commitEvent(key, data string) {
 	assert.Must(d.t, db.Close())
 }
 
-// fromManual returns the first line of docs/operations.md that runs program.
+// fromManual returns the first line of docs/restoring.md that runs program.
 func fromManual(t *testing.T, program string) string {
 	t.Helper()
 
-	line := regexp.MustCompile(`(?m)^` + program + ` .*$`).Find(assert.Value(os.ReadFile("../../docs/operations.md")))
+	line := regexp.MustCompile(`(?m)^` + program + ` .*$`).Find(assert.Value(os.ReadFile("../../docs/restoring.md")))
 	if line == nil {
 		t.Fatalf("the manual does not run %s", program)
 	}
