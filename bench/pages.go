@@ -19,9 +19,9 @@ const (
 	withIndex    = "index"
 
 	pageMillis   = "page: ms"
-	pageKB       = "page: kB"
+	pageKB       = "page: kB of memory"
 	expiryMillis = "expiry: ms"
-	expiryMB     = "expiry: MB"
+	expiryMB     = "expiry: MB of memory"
 )
 
 var historyLengths = map[string]int{"1000 rows": 1000, "100000 rows": 100_000, "1000000 rows": 1_000_000}

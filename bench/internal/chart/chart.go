@@ -3,6 +3,7 @@ package chart
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -32,6 +33,7 @@ const panelsPerRow = 3
 type Chart struct {
 	Title      string
 	Ours       []string                  // the contenders whose bars are coloured
+	Labels     map[string]string         // of the contenders that do not go by their names
 	LabelWidth int                       // the room for the name of a contender, in pixels
 	Heading    func(suite.Result) string // of a panel
 	Relative   bool                      // whether the bars show ratios to the baseline, instead of rates
@@ -96,7 +98,7 @@ func (d *drawing) panel(r suite.Result, x, y int) {
 			colour = ourColour
 		}
 
-		d.text(x, y, "", name)
+		d.text(x, y, "", cmp.Or(d.Labels[name], name))
 		d.add(`<rect x="%d" y="%d" width="%d" height="14" fill="%s"/>`, x+d.LabelWidth, y-7, max(length, 1), colour)
 		d.text(x+d.LabelWidth+length+6, y, "", figure(name).String()+unit)
 	}

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 )
 
@@ -25,5 +26,17 @@ func Publish(path, name, text string) error {
 		return fmt.Errorf("%s has no markers for %s", path, name)
 	}
 
+	text = nameMachine(text, before)
 	return os.WriteFile(path, []byte(before+begin+strings.TrimSpace(text)+"\n"+end+after), 0o644)
+}
+
+// nameMachine replaces the description of this [Machine] in text with its name, if page has given it one in a sentence
+// such as "Machine A has 2 cores (...)". A page then states its hardware only once.
+func nameMachine(text, page string) string {
+	description := Machine()
+	match := regexp.MustCompile(`Machine (\w+) has ` + regexp.QuoteMeta(description)).FindStringSubmatch(page)
+	if match == nil {
+		return text
+	}
+	return strings.ReplaceAll(text, description, "machine "+match[1])
 }

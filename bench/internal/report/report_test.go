@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/bench/internal/report"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func ExampleTables() {
@@ -43,5 +44,24 @@ func TestPublish(t *testing.T) {
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != fmt.Sprintf(page, "new a") {
 		t.Errorf("got %v and the page:\n%s", err, got)
+	}
+}
+
+func TestPublishNamesOnlyAMachineThatThePageDescribes(t *testing.T) {
+	t.Parallel()
+	const other = "Machine A has 3 cores (abacus). "
+	tests := []struct{ introduction, want string }{
+		{other, report.Machine()},
+		{other + "Machine B has " + report.Machine() + ".", "machine B"},
+	}
+
+	for _, test := range tests {
+		path := filepath.Join(t.TempDir(), "page.md")
+		assert.Must(t, os.WriteFile(path, []byte(test.introduction+"\n<!-- a -->\n<!-- /a -->\n"), 0o644))
+
+		assert.Must(t, report.Publish(path, "a", "Measured on "+report.Machine()))
+
+		got := string(assert.Value(os.ReadFile(path)))
+		assert.Equal(t, got, test.introduction+"\n<!-- a -->\nMeasured on "+test.want+"\n<!-- /a -->\n")
 	}
 }
