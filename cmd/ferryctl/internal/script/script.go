@@ -28,6 +28,7 @@ import (
 //	retain ADDRESS runs retention for the service "counter", whose only key is "counter" too
 //	odd ADDRESS    stores logs whose keys are printed with escapes: see oddKeys
 //	pay ADDRESS    runs pipelines of package outbox: see runOutboxes
+//	expire ADDRESS expires the oldest row of each of their keys, and books it again for one: see expireOutboxes
 //	bodies ADDRESS stores records of other pipelines: see oddBodies
 //	crowd ADDRESS  stores records with oddKeys, and more than a page of others
 //	funds ADDRESS  prints the balance of that key as each version reads it
@@ -48,7 +49,7 @@ func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"seed": command(Seed), "serve": command(serve), "stall": command(stall), "reset": command(reset),
 			"bank": command(stickTransfer), "routed": command(stickRoute), "odd": command(seedOddKeys), "retain": command(runRetention),
-			"pay": command(runOutboxes), "bodies": command(seedOddBodies), "crowd": command(seedCrowd),
+			"pay": command(runOutboxes), "expire": command(expireOutboxes), "bodies": command(seedOddBodies), "crowd": command(seedCrowd),
 			"funds": func(ts *testscript.TestScript, not bool, args []string) {
 				command(func(ctx context.Context, s *stores.Store) error { return printFunds(ctx, s, ts.Stdout()) })(ts, not, args)
 			},
