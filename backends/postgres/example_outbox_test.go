@@ -89,10 +89,18 @@ func exampleOutbox(ctx context.Context, address string) error {
 
 	engine := db.Kind("wallets")
 	table := outbox.OnEngine[Receipt](engine)
-	err = table.CreateIndex(ctx)
-	if err != nil {
-		return err
-	}
+
+	// The build can take long, and everything works without the index.
+	indexCtx, stopIndexing := context.WithCancel(context.Background())
+	var indexing sync.WaitGroup
+	indexing.Go(func() {
+		err := table.CreateIndex(indexCtx)
+		if err != nil && indexCtx.Err() == nil {
+			slog.Warn("building the index failed", "error", err)
+		}
+	})
+	defer indexing.Wait()
+	defer stopIndexing()
 
 	sweeper := outbox.NewSweeper(write, table)
 	lanes := ferry.PerKey(ferry.Config{}, func(d Deposit) string { return d.Account }, write.Provide(table).Call)

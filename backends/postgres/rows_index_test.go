@@ -43,6 +43,15 @@ func TestRowsIndex(t *testing.T) {
 		"migration tool":   (*indexTest).awaitsMigrationTool,
 		"other indexes":    (*indexTest).recognizesDefinitions,
 		"partitioned rows": (*indexTest).indexesPartitions,
+
+		"empty":                   func(t *indexTest) { t.buildsBesideReport(server.ConnString(database)) },
+		"empty, PgBouncer":        (*indexTest).buildsBesideReportThroughPooler,
+		"empty partitions":        (*indexTest).indexesPartitionsBesideReport,
+		"empty, with a leftover":  (*indexTest).replacesLeftoverBesideReport,
+		"empty, but large":        (*indexTest).buildsConcurrentlyIfLarge,
+		"empty, but growing":      (*indexTest).buildsConcurrentlyIfGrownMeanwhile,
+		"empty, odd name":         (*indexTest).quotesNames,
+		"empty, without PL/pgSQL": (*indexTest).buildsWithoutPLpgSQL,
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, pool, "DROP SCHEMA IF EXISTS goferry CASCADE")
