@@ -42,6 +42,7 @@ type settings struct {
 	suite.Config
 	dir, against, profile string
 	write, asJSON         bool
+	duration              time.Duration
 }
 
 // Main runs the program with the arguments of the process, and exits if it fails.
@@ -77,10 +78,11 @@ func (p Program) parse(args []string) (o settings, err error) {
 		names = append(names, s.Name)
 	}
 	list(&o.Sections, "section", "run these `sections`, of "+strings.Join(names, ","))
-	list(&o.Databases, "only", "use these `databases`, of sqlite,postgres,postgres-tuned,mongodb,mongodb-sharded,etcd,etcd1,memory")
+	list(&o.Databases, "only", "use these `databases`, of sqlite,postgres,postgres-1ms,postgres-tuned,mongodb,mongodb-sharded,etcd,etcd1,memory")
 	list(&o.Workloads, "cells", "run these `workloads`, such as 'seq1,one hot key'")
 	list(&o.Contenders, "contenders", "run these `contenders`, such as 'transaction,goferry service'")
 	flags.IntVar(&o.Rounds, "rounds", 0, "the number of interleaved rounds; 0 is the section's default")
+	flags.DurationVar(&o.duration, "measure", 0, "how long a round measures; 0 is the section's default")
 	flags.IntVar(&o.Accounts, "accounts", 0, "postings: the number of accounts; 0 is the section's default")
 	flags.IntVar(&o.Callers, "callers", 32, "retention: the number of callers")
 	flags.IntVar(&o.Keys, "keys", 32, "retention: the number of busy keys")
@@ -165,6 +167,9 @@ func (o settings) measure(ctx context.Context, show io.Writer, section suite.Sec
 	o.Window = section.Window
 	if o.Quick {
 		section.Rounds, o.Window = 1, load.Window{Warm: 20 * time.Millisecond, Measure: 100 * time.Millisecond}
+	}
+	if o.duration > 0 {
+		o.Window.Measure = o.duration
 	}
 	o.Rounds = cmp.Or(o.Rounds, section.Rounds)
 	origin, err := report.Origin(o.dir)
