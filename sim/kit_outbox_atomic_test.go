@@ -199,7 +199,7 @@ func TestCorrectAtomicTablesPass(t *testing.T) {
 		}
 	})
 	t.Run("with small transactions", func(t *testing.T) {
-		testSixRequests(t, commitTakesOnly2, outbox.Config{WriteThrough: true, CacheBytes: 1 << 20})
+		testSixRequests(t, commitTakesOnly2, outbox.Config{WriteThrough: true})
 	})
 	t.Run("without Find", func(t *testing.T) { testSixRequests(t, cannotFind, outbox.Config{Window: 5, MaxRequest: 1}) })
 }

@@ -17,6 +17,7 @@ import (
 type atomicAttempt[Row any] struct {
 	key, token string
 	state      []string
+	body       []byte
 	entries    []outbox.Entry[Row]
 
 	ids    []string // Those of entries that can be looked up.
@@ -39,12 +40,22 @@ func (c *atomicChecks[Row]) prepare(ctx context.Context, key string, ids []strin
 	if err != nil {
 		return nil, err
 	}
+	return c.attemptOn(before, key, ids), nil
+}
 
-	a := &atomicAttempt[Row]{key: key, token: before.token, state: slices.Concat(before.state, ids), ids: ids, before: before}
-	for _, id := range ids {
-		a.entries = append(a.entries, outbox.Entry[Row]{ID: id, Row: c.row(id)})
+// attemptOn returns the request that adds ids to the record in before.
+func (c *atomicChecks[Row]) attemptOn(before tableContents[Row], key string, ids []string) *atomicAttempt[Row] {
+	c.bodies++
+	state := slices.Concat(before.state, ids)
+
+	return &atomicAttempt[Row]{
+		key: key, token: before.token, state: state, body: recordBody(c.bodies, state), entries: c.entries(ids),
+		ids: ids, before: before,
 	}
-	return a, nil
+}
+
+func recordBody(version int, state []string) []byte {
+	return fmt.Appendf(nil, `{"version":%d,"state":%s}`, version, jsonOf(state))
 }
 
 // send makes the request, and stores its results in a.
@@ -52,8 +63,7 @@ func (c *atomicChecks[Row]) send(ctx context.Context, a *atomicAttempt[Row]) {
 	ctx, cancel := context.WithTimeout(ctx, patience) // A driver may retry what its server rejects.
 	defer cancel()
 
-	body := fmt.Appendf(nil, `{"version":%d,"state":%s}`, c.bodies.Add(1), jsonOf(a.state))
-	a.next, a.err = c.commit(ctx, a.key, a.token, body, a.entries)
+	a.next, a.err = c.commit(ctx, a.key, a.token, slices.Clone(a.body), a.entries)
 }
 
 // offer sends new IDs, which the table may refuse.
@@ -112,7 +122,9 @@ func (c *atomicChecks[Row]) checkStored(ctx context.Context, a *atomicAttempt[Ro
 		return err
 	case !slices.Equal(after.state, a.state):
 		return errors.New("succeeded, and Get does not return its body")
-	case after.token != a.next || after.token == a.token:
+	case after.token == a.token:
+		return repeatedToken(a.token)
+	case after.token != a.next:
 		return fmt.Errorf("replaced the token %q and returned %q, and Get then %q, want the same new one", a.token, a.next, after.token)
 	}
 
@@ -120,7 +132,8 @@ func (c *atomicChecks[Row]) checkStored(ctx context.Context, a *atomicAttempt[Ro
 		row, ok := after.rows[id]
 		if !ok {
 			return fmt.Errorf("succeeded, and the table lacks row %d of %d: it is lost, or booked twice.\n"+
-				"Likely cause: an ignored error, a request that is cut off, or a name that is stored differently from Insert", i+1, len(a.ids))
+				"Likely cause: an ignored error, a request that is cut off, %s, or a name that is stored differently from Insert",
+				i+1, len(a.ids), causeLastChunk)
 		}
 		if got, given := jsonOf(row), jsonOf(c.row(id)); c.finds && got != given {
 			return fmt.Errorf("stores a row differently from Insert: it was given %s, and Find returned %s", given, got)
@@ -138,23 +151,6 @@ func (c *atomicChecks[Row]) look(ctx context.Context, key string, ids []string) 
 		return tableContents[Row]{}, uncheckable(err)
 	}
 	return tableContents[Row]{token: token, state: record.State, rows: rows}, nil
-}
-
-func (c *atomicChecks[Row]) rowsOf(ctx context.Context, key string, ids []string) (map[string]Row, error) {
-	if len(ids) == 0 {
-		return nil, nil
-	}
-	if c.finds {
-		return c.table.Find(ctx, key, slices.Clone(ids))
-	}
-
-	delivered, err := c.delivered(c.table, ctx, key)
-	rows := map[string]Row{}
-	for _, id := range delivered {
-		var unknown Row
-		rows[id] = unknown
-	}
-	return rows, err
 }
 
 func uncheckable(err error) error {
