@@ -17,9 +17,9 @@ const (
 	// makeOneMark creates the checkpoint of one view in one log, unless it exists. Its parameters are the
 	// kind, the key, the id of the view and the time.
 	makeOneMark = `INSERT INTO mark SELECT id, ?3, (?3 << 40) + fence, first, first, 0, 1, ?4 FROM log
-		WHERE kind = ?1 AND key = ?2 ON CONFLICT (log, view) DO NOTHING`
+		WHERE kind = +?1 AND key = +?2 ON CONFLICT (log, view) DO NOTHING`
 	// selectRegistering returns whether the registration of a view is unfinished.
-	selectRegistering = `SELECT next IS NOT NULL FROM log_view WHERE kind = ? AND name = ?`
+	selectRegistering = `SELECT next IS NOT NULL FROM log_view WHERE kind = +? AND name = +?`
 )
 
 // Register implements [durable.LogEngine]. Its first transaction stores the view, and from then on every new log is

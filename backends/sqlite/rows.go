@@ -14,11 +14,11 @@ import (
 var _ rowstore.Pager = engine{}
 
 const (
-	countRowsSQL = `SELECT count(*) FROM row WHERE kind = ? AND key = ?`
+	countRowsSQL = `SELECT count(*) FROM row WHERE kind = +? AND unlikely(key = +?)`
 
 	// seq alone does not identify a row, because SQLite uses the highest again once it has been deleted. The driver reads
 	// an empty body as nil, and sends that as NULL.
-	deleteUnchangedSQL = `DELETE FROM row WHERE seq = ? AND kind = ? AND key = ? AND id = ? AND body = coalesce(?, x'')`
+	deleteUnchangedSQL = `DELETE FROM row WHERE seq = +? AND kind = +? AND key = +? AND id = +? AND body = coalesce(?, x'')`
 )
 
 // pageSQL returns the statement for r. It takes the kind, the key, the lowest and the highest seq, and the limit.
@@ -40,12 +40,12 @@ func pageSQL(indexes rowIndexes, r rowstore.Range) string {
 	if indexes.bySeq != "" {
 		// The index needs seq > 0. That comes last, because SQLite begins its search at the first of two lower bounds.
 		return fmt.Sprintf(`SELECT id, seq, %s FROM row %s WHERE kind = +? AND key = +? AND seq >= +? AND seq <= +? AND seq > 0
-			ORDER BY seq %s LIMIT ?`, body, indexedBy(indexes.bySeq), direction)
+			ORDER BY seq %s LIMIT +?`, body, indexedBy(indexes.bySeq), direction)
 	}
 
 	// The index of IDs also has seq, so only the bodies of the page are read.
 	ids := fmt.Sprintf(`SELECT id, seq FROM row %s WHERE kind = +? AND key = +? AND +seq BETWEEN ? AND ?
-		ORDER BY +seq %s LIMIT ?`, indexedBy(indexes.byID), direction)
+		ORDER BY +seq %s LIMIT +?`, indexedBy(indexes.byID), direction)
 	if !r.OmitBodies {
 		body = "(SELECT body FROM row WHERE row.seq = page.seq)"
 	}
