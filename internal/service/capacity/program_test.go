@@ -82,9 +82,14 @@ func (r *run) source() definition {
 		d.Views = append(d.Views, goferry.Route("forward", "destination", r.rule))
 	}
 
-	if r.awaited > 0 {
+	return withAwaitedView(d, r.awaited)
+}
+
+// withAwaitedView adds a view that takes the given time, unless that is zero.
+func withAwaitedView(d definition, takes time.Duration) definition {
+	if takes > 0 {
 		d.Views = append(d.Views, goferry.AwaitedView("index", func(ctx context.Context, _ []goferry.Entry[int]) error {
-			return schedule.Sleep(ctx, r.awaited)
+			return schedule.Sleep(ctx, takes)
 		}))
 	}
 	return d

@@ -1,6 +1,7 @@
 package capacity_test
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -32,6 +33,8 @@ type scene struct {
 	concurrency int           // of each sweeper; zero keeps the default
 	handler     time.Duration // how long the subscriber takes
 	awaited     time.Duration // how long an additional AwaitedView takes, if there is one
+	destination time.Duration // the same for the destination of a route
+	deadline    time.Duration // of a command; default 10 s
 	remote      bool          // The commands go to a process without the view.
 	bulk        bool          // The commands use SubmitAll.
 
@@ -163,7 +166,7 @@ func (r *run) startProcesses() {
 	for range max(1, r.processes) {
 		db := r.store.connect()
 		if r.via == route || r.via == timer {
-			r.open(db, r.withoutViews("destination"))
+			r.open(db, withAwaitedView(r.withoutViews("destination"), r.destination))
 		}
 		r.targets = append(r.targets, r.open(db, r.source()))
 	}
@@ -297,7 +300,7 @@ func (r *run) submitUnmeasured(s *service, key, id string, command int) {
 }
 
 func (r *run) send(s *service, key, id string, command int) error {
-	ctx, cancel := context.WithTimeout(r.t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(r.t.Context(), cmp.Or(r.deadline, 10*time.Second))
 	defer cancel()
 
 	if r.bulk {
