@@ -201,6 +201,13 @@ func TestCorrectAtomicTablesPass(t *testing.T) {
 	t.Run("with small transactions", func(t *testing.T) {
 		testSixRequests(t, commitTakesOnly2, outbox.Config{WriteThrough: true})
 	})
+	t.Run("with SharedKeys", func(t *testing.T) {
+		// The option turns the cache off, so the table's counter will do.
+		used := testSixRequests(t, "", outbox.Config{SharedKeys: true, WriteThrough: true, CacheBytes: 1 << 20})
+		if want := testSixRequests(t, "", outbox.Config{WriteThrough: true}); used != want {
+			t.Errorf("%d parts of the test have used the sixth request, want %d", used, want)
+		}
+	})
 	t.Run("without Find", func(t *testing.T) { testSixRequests(t, cannotFind, outbox.Config{Window: 5, MaxRequest: 1}) })
 }
 
