@@ -6,8 +6,10 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/outbox/internal/expiry"
 	"github.com/goferry/goferry/outbox/internal/paging"
 )
 
@@ -43,8 +45,40 @@ func (t *memoryTable[Row]) expire(ctx context.Context, old func(string, Entry[Ro
 			return removed, err
 		}
 		removed += n
+
+		if err := t.dropCopy(ctx, key); err != nil {
+			return removed, err
+		}
 	}
 	return removed, nil
+}
+
+// dropCopy rewrites the record of key if it is settled, and still has a copy of a removed row.
+func (t *memoryTable[Row]) dropCopy(ctx context.Context, key string) error {
+	record, err := t.rows.Read(ctx, key)
+	if err != nil || record.Behind {
+		return err
+	}
+
+	id, copied := expiry.FirstCopied(record.Body.encoded)
+	if !copied {
+		return nil
+	}
+	found, err := t.rows.Find(ctx, key, []string{id})
+	if err != nil || len(found) > 0 {
+		return err
+	}
+
+	body, ok := expiry.WithoutCopy(record.Body.encoded)
+	if !ok {
+		return nil
+	}
+
+	_, err = t.rows.Commit(ctx, key, record, backends.Record[storedBody[Row]]{Body: storedBody[Row]{encoded: body}})
+	if failure.IsConflict(err) { // Another write has replaced the copy.
+		return nil
+	}
+	return err
 }
 
 func (t *memoryTable[Row]) removeUnchanged(ctx context.Context, key string, entries []Entry[Row]) (int, error) {

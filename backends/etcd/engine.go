@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -224,9 +225,14 @@ func (d *DB) page(ctx context.Context, below, from string, opts ...clientv3.OpOp
 		return nil, "", err
 	}
 	listed := answer.Responses[0].GetResponseRange()
+	return listed.Kvs, pageAfter(listed, below), nil
+}
+
+// pageAfter returns the value of from for the page that follows listed, or "".
+func pageAfter(listed *etcdserverpb.RangeResponse, below string) (next string) {
 	if listed.More {
 		last := listed.Kvs[len(listed.Kvs)-1].Key
 		next = fmt.Sprintf("%d/%s\x00", listed.Count/8, last[len(below):])
 	}
-	return listed.Kvs, next, nil
+	return next
 }

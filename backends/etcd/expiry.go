@@ -2,66 +2,46 @@ package etcd
 
 import (
 	"context"
-	"iter"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/stable/rowstore"
 )
 
-var _ rowstore.Scanner = engine{}
+var _ rowstore.KeyReader = engine{}
 
-// ScanRows implements [rowstore.Scanner] for the keys that have a record. It holds the rows of one key at a time. A row's Seq is its
-// CreateRevision.
-func (e engine) ScanRows(ctx context.Context) iter.Seq2[rowstore.Row, error] {
-	return func(yield func(rowstore.Row, error) bool) {
-		if err := e.scanRows(ctx, yield); err != nil {
-			yield(rowstore.Row{}, err)
-		}
-	}
-}
-
-func (e engine) scanRows(ctx context.Context, yield func(rowstore.Row, error) bool) error {
-	start, err := e.txn(ctx, nil, clientv3.OpGet(e.record(""), clientv3.WithCountOnly()))
-	if err != nil {
-		return err
-	}
-
-	for from := ""; ; {
-		keys, next, err := e.List(ctx, durable.AllKeys, from)
-		if err != nil {
-			return err
-		}
-
-		for _, key := range keys {
-			rows, err := e.rowsUpTo(ctx, key, start.Header.Revision)
-			if err != nil {
-				return err
-			}
-			for _, row := range rows {
-				if !yield(row, nil) {
-					return nil
-				}
-			}
-		}
-
-		if next == "" {
-			return nil
-		}
-		from = next
-	}
-}
-
-// rowsUpTo returns the rows of key that were created at or before a past revision. Later rows may have gaps between them, because the
-// pages are in the order of the IDs. An expiry would then remove a row and keep an older one.
-func (e engine) rowsUpTo(ctx context.Context, key string, revision int64) (rows []rowstore.Row, err error) {
+// ReadKey implements [rowstore.KeyReader]. It takes one request if the rows fit into a page. A row's Seq is its CreateRevision.
+func (e engine) ReadKey(ctx context.Context, key string) (record []byte, rows []rowstore.Row, err error) {
 	below := e.row(key, "")
-	held, err := e.oldestFirst(ctx, below)
+	answer, err := e.txn(ctx, nil, clientv3.OpGet(e.record(key)), clientv3.OpGet(below, clientv3.WithPrefix(), clientv3.WithLimit(smallest)))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 
+	if found := answer.Responses[0].GetResponseRange().Kvs; len(found) > 0 {
+		record = bodyOf(found[0])
+	}
+
+	firstPage := answer.Responses[1].GetResponseRange()
+	held := firstPage.Kvs
+	for from := pageAfter(firstPage, below); from != ""; {
+		var some []*mvccpb.KeyValue
+		some, from, err = e.page(ctx, below, from)
+		if err != nil {
+			return nil, nil, err
+		}
+		held = append(held, some...)
+	}
+
+	sortOldestFirst(held)
+	return record, e.rowsUpTo(key, held, answer.Header.Revision), nil
+}
+
+// rowsUpTo returns the rows in held that were created at or before a past revision. Later rows may have gaps between them, because the
+// pages are in the order of the IDs. An expiry would then remove a row and keep an older one.
+func (e engine) rowsUpTo(key string, held []*mvccpb.KeyValue, revision int64) (rows []rowstore.Row) {
+	below := e.row(key, "")
 	for _, kv := range held {
 		if kv.CreateRevision > revision {
 			break
@@ -69,7 +49,7 @@ func (e engine) rowsUpTo(ctx context.Context, key string, revision int64) (rows 
 		stored := rowOf(kv, below)
 		rows = append(rows, rowstore.Row{Key: key, ID: stored.ID, Body: stored.Body, Seq: kv.CreateRevision})
 	}
-	return rows, nil
+	return rows
 }
 
 // RemoveUnchanged implements [rowstore.Remover]. The engine never overwrites a row, so the same CreateRevision implies the same body.

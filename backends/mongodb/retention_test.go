@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/internal/servicetest"
 )
 
@@ -46,10 +47,11 @@ func useFeaturesOf7(t *testing.T, c *mongotest.Cluster) {
 	command(t, connect(t, c.URI(""), newName()).admin(), `{"setFeatureCompatibilityVersion": "7.0", "confirm": true}`)
 }
 
-// summariesWithOldFeatures checks the only query that needs more than those features. TestSharded runs all of retention.
+// summariesWithOldFeatures checks the only queries that need more than those features. TestSharded runs all of retention.
 func summariesWithOldFeatures(t *testing.T, c *mongotest.Cluster) {
 	useFeaturesOf7(t, c)
 	h := newDB(t, c)
+	outboxtest.Survey(t, h.Kind("survey"))
 
 	// The server sends whole bodies, and these do not fit into one reply.
 	e, body := h.Kind("large").(durable.SummaryLister), bytes.Repeat([]byte{0xff}, 9<<20)

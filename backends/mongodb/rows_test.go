@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/event"
 
 	"github.com/goferry/goferry/backends"
@@ -84,6 +86,7 @@ func pagesAndExpiry(t *testing.T, c *mongotest.Cluster) {
 
 			h.wantIndexed(t, indexed)
 			outboxtest.RowsOnEngines(t, 2, h.Kind)
+			outboxtest.Survey(t, h.Kind("survey"))
 		})
 	}
 }
@@ -98,6 +101,7 @@ func useRows(t *testing.T, h *handle) {
 	h.wantPage(t, key, firstRows, rows)
 	h.wantRemoved(t, rows[:1], 1)
 	assert.Equal(t, assert.Value(h.pager().CountRows(t.Context(), key)), 2)
+	outboxtest.Survey(t, h.Kind(newName()))
 
 	command(t, h.database, dropIndex, "rows")
 }
@@ -142,6 +146,16 @@ func plansOfRows(t *testing.T, c *mongotest.Cluster, shards int) {
 	wantPagesToExamine(len(rows))
 	command(t, h.database, createIndex, "of a tool")
 	wantPagesToExamine(20)
+
+	surveyor := h.pager().(rowstore.Surveyor)
+	for range 3 {
+		assert.Value(surveyor.OldestRows(t.Context(), []string{"short"}, 100))
+	}
+	wantExamined(3, func() {
+		assert.DeepEqual(t, assert.Value(surveyor.OldestRows(t.Context(), []string{"k"}, 100)), rows[:1])
+	})
+	wantExamined(1, func() { assert.Value(surveyor.RecordPrefixes(t.Context(), []string{"k"})) })
+	wantExamined(1, func() { assert.Value(surveyor.KeysWithRow(t.Context(), map[string]string{"k": "000300"})) })
 
 	wantExamined(len(rows), func() { assert.Equal(t, assert.Value(h.pager().CountRows(t.Context(), "k")), len(rows)) })
 	wantExamined(2*20, func() { h.wantRemoved(t, rows[:20], 20) }) // It compares each row, and then removes it.
@@ -300,4 +314,24 @@ func removalOnShards(t *testing.T, c *mongotest.Cluster) {
 	before := twoPhase()
 	h.wantRemoved(t, rows, len(rows))
 	assert.Equal(t, twoPhase(), before)
+}
+
+func TestRowsRoundTripsOfAnIdleExpiry(t *testing.T) {
+	t.Parallel()
+	h := newDB(t, replicaSet)
+	assert.Must(t, h.pager().IndexRows(t.Context()))
+
+	var docs []bson.M
+	for i := range outboxtest.IdleKeys {
+		k := fmt.Sprint("test/", i)
+		docs = append(docs,
+			bson.M{"_id": k + "/record", "k": k, "tags": bson.A{"test/records"}, "fence": 1, "body": []byte(outboxtest.IdleRecord)},
+			bson.M{"_id": k + "/record/rows", "k": k, "seq": 1},
+			bson.M{"_id": k + "/record/rows/a", "k": k, "seq": 1, "body": []byte("0")})
+	}
+	assert.Value(h.database.Collection("goferry").InsertMany(t.Context(), docs))
+
+	var trips atomic.Int64
+	h.onCommand(func(*event.CommandStartedEvent) { trips.Add(1) })
+	outboxtest.IdleExpiry(t, h.Kind("test"), trips.Load)
 }

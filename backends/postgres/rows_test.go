@@ -5,6 +5,8 @@ import (
 	"math"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
@@ -103,4 +105,25 @@ func TestRemoveUnchangedSparesOtherPartitions(t *testing.T) {
 			assert.Equal(t, fmt.Sprint(texts(t, db.In("SELECT "+column+" FROM SCHEMA.view_row ORDER BY 1"))), "[1 2 3 4 5 6 7]")
 		})
 	}
+}
+
+func TestSurvey(t *testing.T) {
+	t.Parallel()
+
+	for name, mode := range modes {
+		t.Run(name, func(t *testing.T) { outboxtest.Survey(t, newDB(t, mode).Kind("test")) })
+	}
+}
+
+func TestRoundTripsOfAnIdleExpiry(t *testing.T) {
+	t.Parallel()
+
+	var sent statements
+	db := newDB(t, func(c *pgxpool.Config) { c.ConnConfig.Tracer = &sent })
+	run(t, admin, db.In(addIndex))
+	run(t, admin, db.In(fmt.Sprintf(`
+		INSERT INTO SCHEMA.record (kind, key, fence, behind, body) SELECT 'test', n, 1, false, '%s' FROM generate_series(1, %d) AS n;
+		INSERT INTO SCHEMA.view_row SELECT kind, key, 'a', 1, '0' FROM SCHEMA.record`, outboxtest.IdleRecord, outboxtest.IdleKeys)))
+
+	outboxtest.IdleExpiry(t, db.Kind("test"), sent.trips.Load)
 }

@@ -109,7 +109,7 @@ func TestPlansOfPages(t *testing.T) {
 	}
 }
 
-// wantCheapPages reads first and deep pages in both orders.
+// wantCheapPages reads first and deep pages in both orders, and surveys the key.
 func wantCheapPages(t *testing.T, e engine, key string, most int) {
 	t.Helper()
 
@@ -126,6 +126,20 @@ func wantCheapPages(t *testing.T, e engine, key string, most int) {
 			}
 		}
 	}
+
+	assert.Equal(t, len(assert.Value(e.KeysWithRow(t.Context(), map[string]string{key: "none"}))), 0)
+	assert.Value(e.RecordPrefixes(t.Context(), []string{key}))
+	if assert.Value(e.RowsIndexed(t.Context())) {
+		assert.Equal(t, len(assert.Value(e.OldestRows(t.Context(), []string{key}, 1000))), 1)
+	}
+	if pages := pagesTouched(t, e); pages > 40 {
+		t.Errorf("a survey of %s touches %d pages", key, pages)
+	}
+
+	var plan string
+	explain := e.readers.QueryRow("EXPLAIN QUERY PLAN "+recordPrefixSQL(rowIndexes{}), e.kind, key, 1)
+	assert.Must(t, explain.Scan(new(int), new(int), new(int), &plan))
+	assert.Contains(t, plan, "(kind=? AND key=?)")
 }
 
 func TestTheIndexIsRecognizedByItsDefinition(t *testing.T) {

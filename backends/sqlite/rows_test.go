@@ -25,6 +25,7 @@ func TestPagesAndExpiry(t *testing.T) {
 
 			assert.Equal(t, assert.Value(pager.RowsIndexed(t.Context())), indexed)
 			outboxtest.RowsOnEngines(t, 5, db.Kind)
+			outboxtest.Survey(t, db.Kind("survey"))
 		})
 	}
 }

@@ -41,6 +41,9 @@ func RowsTests(histories int) map[string]func(*testing.T, RowsStore) {
 		"reused":      sparesReusedKey,
 		"undecodable": reportsUndecodableRows,
 		"waiting":     sparesWaitingRows,
+		"copies":      dropsCopies,
+		"left-copies": dropsLeftCopies,
+		"newer":       sparesNewerRecords,
 	}
 }
 

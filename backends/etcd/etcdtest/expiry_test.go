@@ -51,7 +51,8 @@ func TestExpiryRemovesRowsOfManyKeysPerRequest(t *testing.T) {
 	var requests atomic.Int64
 	engine := openWith(t, counted(common.Endpoints(), &requests), etcd.Config{Prefix: newPrefix(), Timeout: 10 * time.Second}).Kind("test")
 
-	const keys, listings, removals = 513, 2, 5
+	// The page at which the run does not start is listed twice. 256 keys share three removals.
+	const keys, listings, removals = 513, 3, 7
 	var writers sync.WaitGroup
 	for first := range 16 {
 		writers.Go(func() {
@@ -64,7 +65,7 @@ func TestExpiryRemovesRowsOfManyKeysPerRequest(t *testing.T) {
 
 	requests.Store(0)
 	assert.Equal(t, expireOldRows(t, engine), keys)
-	assert.Equal(t, requests.Load(), 1+listings+keys+removals)
+	assert.Equal(t, requests.Load(), listings+keys+removals)
 }
 
 // Escaping makes each of these removals fill a request.
@@ -86,7 +87,7 @@ func TestExpiryDoesNotPassARowThatItHasMissed(t *testing.T) {
 	arrivals := []durable.StoredRow{{ID: "a", Body: []byte("false")}, {ID: "z", Body: []byte("true")}}
 	writeBetweenPages := func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		err := invoke(ctx, method, request, reply, conn, opts...)
-		if answer, ok := reply.(*pb.TxnResponse); ok && len(answer.Responses) > 0 && answer.Responses[0].GetResponseRange().GetMore() {
+		if answer, ok := reply.(*pb.TxnResponse); ok && len(answer.Responses) > 0 && answer.Responses[len(answer.Responses)-1].GetResponseRange().GetMore() {
 			assert.NoError(t, writer.Put(t.Context(), "k", arrivals))
 		}
 		return err

@@ -94,3 +94,18 @@ func TestExpirySplitsLongKeys(t *testing.T) {
 		equals(t, len(keys))(expireOld(t, b.engine(t)))
 	})
 }
+
+func TestExpiryRewritesTheRecordsOfLargeTables(t *testing.T) {
+	withBook(t, func(t *testing.T, b book) {
+		b.addCopies(t, 2)
+		b.padRows(t, 12_000)
+		title := b.title(hiddenRecords)
+		assert.Must(t, b.Edit(b.id, func(e *sheetstest.Editor) { e.Tab(title).InsertRows(1, 12_000) }))
+
+		e := b.engine(t)
+		assert.Value(e.Read(t.Context(), "0"))
+
+		equals(t, 2)(expireOld(t, e))
+		assert.Equal(t, string(assert.Value(e.Read(t.Context(), "1")).Body), withoutCopy)
+	})
+}

@@ -27,6 +27,13 @@ type table struct {
 	order []string              // the keys as they were read, in the order of the sheet
 }
 
+func (t *table) inOrder() (rows []sheets.Row) {
+	for _, key := range t.order {
+		rows = append(rows, t.rows[key])
+	}
+	return rows
+}
+
 func newSnapshot(tables map[string]sheets.Snapshot) snapshot {
 	s := snapshot{}
 	for name, read := range tables {

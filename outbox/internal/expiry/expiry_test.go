@@ -35,6 +35,10 @@ func (t *table) List(context.Context, durable.Listing, string) ([]string, string
 	return t.keys, "", nil
 }
 
+func (t *table) Read(context.Context, string) (durable.StoredRecord, error) {
+	return durable.StoredRecord{}, nil
+}
+
 func (t *table) RowsIndexed(context.Context) (bool, error) { return t.indexed, nil }
 
 func (t *table) PageRows(_ context.Context, key string, r rowstore.Range) (rows []rowstore.Row, _ error) {
@@ -111,12 +115,12 @@ func TestARunDoesNotChaseTheWriters(t *testing.T) {
 	}
 }
 
-func TestAnErrorOfTheStoreEndsTheRun(t *testing.T) {
+func TestAnErrorOfTheStoreEndsTheTurnOfItsKey(t *testing.T) {
 	rows := &table{keys: []string{"a", "b"}, length: 600, failure: errors.New("down")}
 	removed, err := expiry.Run(t.Context(), rows, allOld)
 
 	assert.ErrorIs(t, err, rows.failure)
-	assert.Equal(t, removed, 1)
+	assert.Equal(t, removed, 2)
 }
 
 func TestTheReportIsBounded(t *testing.T) {

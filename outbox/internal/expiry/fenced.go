@@ -3,7 +3,6 @@ package expiry
 import (
 	"bytes"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/goferry/goferry/backends"
@@ -16,27 +15,33 @@ import (
 // maxConflicts is how often in a row a removal may lose its fence, before the run goes on to the next key.
 const maxConflicts = 100
 
-// byFence expires one key with only the methods that every engine has.
-func (r *run) byFence(ctx context.Context, key string) error {
-	old, err := r.oldRows(ctx, key)
-	if err == nil {
-		err = r.removeFenced(ctx, key, old)
+// byFences uses only the methods that every engine has.
+func (r *run) byFences(ctx context.Context) {
+	for keys := range r.pages(ctx, r.listKeys) {
+		visitEach(ctx, r, keys, r.expireFenced)
 	}
-
-	if failure.IsConflict(err) || errors.Is(err, backends.ErrUndecodable) {
-		r.giveUp(err)
-		return nil
-	}
-	return err
 }
 
-func (r *run) oldRows(ctx context.Context, key string) ([]rowstore.Row, error) {
+func (r *run) expireFenced(ctx context.Context, key string) {
 	all, err := r.engine.Rows(ctx, key)
-	if err != nil {
-		return nil, enginecall.Error(ctx, op, key, err)
+	if !r.noteRead(ctx, key, err) {
+		return
 	}
 
-	var old []rowstore.Row
+	old := r.oldRows(key, all)
+	if err := r.removeFenced(ctx, key, old); err != nil {
+		r.fail(ctx, &r.removals, err)
+		return
+	}
+
+	present := make(map[string]bool, len(all))
+	for i, row := range all {
+		present[row.ID] = i >= len(old)
+	}
+	r.dropCopies(ctx, []suspect{{key, present}})
+}
+
+func (r *run) oldRows(key string, all []durable.StoredRow) (old []rowstore.Row) {
 	for _, stored := range all {
 		row := rowstore.Row{Key: key, ID: stored.ID, Body: stored.Body}
 		if !r.isOld(row) {
@@ -44,7 +49,7 @@ func (r *run) oldRows(ctx context.Context, key string) ([]rowstore.Row, error) {
 		}
 		old = append(old, row)
 	}
-	return old, nil
+	return old
 }
 
 // removeFenced removes those of rows that are unchanged, and retries after conflicts.
@@ -101,6 +106,7 @@ func (r *run) checkAndRemove(ctx context.Context, key string, rows []rowstore.Ro
 			if err := r.engine.RemoveRows(ctx, key, record.Fence, ids); err != nil {
 				return done, enginecall.Error(ctx, op, key, err)
 			}
+			r.removals = 0
 		}
 
 		r.removed += len(ids)

@@ -1,0 +1,71 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/internal/stable/rowstore"
+)
+
+var _ rowstore.Surveyor = engine{}
+
+// ListKeys implements [rowstore.Surveyor].
+func (e engine) ListKeys(ctx context.Context, from string) (keys []string, next string, err error) {
+	keys, err = queryColumn[string](ctx, e, e.sql.keys, from, rowstore.MaxSurveyedKeys)
+	if len(keys) == rowstore.MaxSurveyedKeys {
+		next = keyAfter(keys[len(keys)-1])
+	}
+	return keys, next, err
+}
+
+// OldestRows implements [rowstore.Surveyor].
+func (e engine) OldestRows(ctx context.Context, keys []string, maxBody int) ([]rowstore.Row, error) {
+	columns := func(row *rowstore.Row) []any { return []any{&row.Key, &row.ID, &row.Seq, &row.Body} }
+	return queryKeys(ctx, e, columns, e.rowSQL.oldestRows, keys, maxBody)
+}
+
+// RecordPrefixes implements [rowstore.Surveyor].
+func (e engine) RecordPrefixes(ctx context.Context, keys []string) (map[string][]byte, error) {
+	columns := func(record *rowstore.Record) []any { return []any{&record.Key, &record.Body} }
+	records, err := queryKeys(ctx, e, columns, e.rowSQL.recordPrefixes, keys, rowstore.RecordPrefix)
+
+	prefixes := make(map[string][]byte, len(records))
+	for _, record := range records {
+		prefixes[record.Key] = record.Body
+	}
+	return prefixes, err
+}
+
+// KeysWithRow implements [rowstore.Surveyor].
+func (e engine) KeysWithRow(ctx context.Context, byKey map[string]string) ([]string, error) {
+	var keys, ids []string
+	for key, id := range byKey {
+		keys = append(keys, key)
+		ids = append(ids, id)
+	}
+	if err := e.check(ids...); err != nil {
+		return nil, classify(ctx, err)
+	}
+
+	return queryKeys(ctx, e, func(key *string) []any { return []any{key} }, e.rowSQL.keysWithRow, keys, ids)
+}
+
+// queryKeys is [queryRows] for a statement that takes the kind, many keys and one more argument.
+func queryKeys[T any](ctx context.Context, e engine, columns func(*T) []any, sql string, keys []string, arg any) ([]T, error) {
+	if err := e.check(keys...); err != nil {
+		return nil, classify(ctx, err)
+	}
+
+	var all []T
+	_, err := e.query(ctx, statement{sql, []any{e.kind, keys, arg}, func(rows pgx.Rows) error {
+		var row T
+		err := rows.Scan(columns(&row)...)
+		all = append(all, row)
+		return err
+	}})
+	if err != nil {
+		return nil, classify(ctx, err)
+	}
+	return all, nil
+}
