@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/internal/assert"
 )
@@ -50,7 +51,9 @@ func TestExpirySparesARecordThatIsWrittenMeanwhile(t *testing.T) {
 			withBook(t, func(t *testing.T, b book) {
 				b.addCopies(t, 2)
 				other := b.engine(t)
-				b.Inject(sheetstest.OpBatchUpdate, nth, sheetstest.Fault{Before: func() { commit(t, other, "0", 1, "newer") }})
+				b.Inject(sheetstest.OpBatchUpdate, nth, sheetstest.Fault{Before: func() {
+					assert.NoError(t, assert.Err(other.Commit(t.Context(), "0", 1, durable.StoredRecord{Body: []byte("newer")})))
+				}})
 
 				equals(t, 2)(expireOld(t, b.engine(t)))
 				assert.Equal(t, string(assert.Value(other.Read(t.Context(), "0")).Body), "newer")
