@@ -48,9 +48,11 @@ func withEachPlannerState(t *testing.T, test func(*testing.T, engine)) {
 
 // allQueries returns the prepared statements, and those that a call prepares for itself.
 func allQueries(t *testing.T, e engine) []string {
-	page := pageSQL(assert.Value(readRowIndexes(t.Context(), e.readers)), rowstore.Range{})
+	indexes := assert.Value(readRowIndexes(t.Context(), e.readers))
+	page := pageSQL(indexes, rowstore.Range{})
 
 	queries := []string{page, countRowsSQL, deleteUnchangedSQL, makeOneMark, selectRegistering, renewMark}
+	queries = append(queries, oldestRowSQL(indexes), recordPrefixSQL(indexes), hasRowSQL(indexes))
 	queries = slices.AppendSeq(queries, maps.Values(readSQL))
 	return slices.AppendSeq(queries, maps.Values(writeSQL))
 }
