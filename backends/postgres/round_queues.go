@@ -1,0 +1,113 @@
+package postgres
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/stable/share"
+)
+
+// This file decides which round a batch joins. ADR 0131 says what each queue and constant gains.
+
+var _ hint.RoundEngine[backends.Fence, durable.StoredRecord, durable.StoredRow] = engine{}
+
+const (
+	// maxRound bounds the keys of a round. It is the default of max_locks_per_transaction.
+	maxRound = 64
+	// fewBatches is how many batches may have rounds side by side.
+	fewBatches = 3
+	// maxTries is how many trying rounds a batch joins before it waits for its lock.
+	maxTries = 4
+
+	// briefStep is how long a trying round waits for its steps.
+	briefStep = 10 * time.Millisecond
+	// turnLimit is how long a waiting round waits for a lock, and for its steps. The turn of a single key has the same limits.
+	turnLimit = time.Second
+)
+
+// rounds has the queues of a DB's rounds.
+type rounds struct {
+	sideBySide *share.Group[*place] // Trying rounds that start at once, so that a light load waits for no other round.
+	trying     *share.Group[*place] // One at a time, so that many batches share each.
+	waiting    *share.Group[*place] // Likewise.
+
+	places atomic.Int64 // How many are queued or in a round.
+}
+
+func (d *DB) startRounds() {
+	start := func(runner roundRunner, workers int, slow time.Duration) *share.Group[*place] {
+		return share.New(share.Config[*place]{
+			Workers: workers,
+			Max:     min(d.config.MaxGroup, maxRound),
+			Run:     runner.run,
+			Timeout: d.config.Timeout,
+			Slow:    slow,
+		})
+	}
+
+	trying := roundRunner{d, d.roundSQL.tryLocks, briefStep}
+	d.rounds.sideBySide = start(trying, fewBatches, slowCall)
+	d.rounds.trying = start(trying, 1, slowCall)
+
+	// It is normal for a waiting round to be slow. Others beside it would take the connections of the trying rounds.
+	d.rounds.waiting = start(roundRunner{d, d.roundSQL.awaitLocks, turnLimit}, 1, 0)
+}
+
+// queueFor returns the queue for a batch that has found its lock taken so many times.
+func (r *rounds) queueFor(tries int, conflicted bool) *share.Group[*place] {
+	switch {
+	case tries >= maxTries || conflicted: // The conflict may be due to a step that is too slow for a trying round.
+		return r.waiting
+	case tries == 0 && r.places.Load() < fewBatches:
+		return r.sideBySide
+	}
+	return r.trying
+}
+
+// JoinRound implements [hint.RoundEngine].
+func (e engine) JoinRound(
+	ctx context.Context, key string, ids []string, conflicted bool, wait time.Duration,
+) hint.Place[backends.Fence, durable.StoredRecord, durable.StoredRow] {
+	if e.config.MaxViewConns < 2 {
+		return nil // A waiting round would take the only slot.
+	}
+	read := recordRead{storeKey: storeKey{e.kind, key}, ids: ids}
+	if e.checkWrite(key, 0, ids) != nil || read.size() > maxPlaceBytes {
+		return nil
+	}
+
+	limit := time.NewTimer(wait)
+	defer limit.Stop()
+
+	for tries := 0; ; tries++ {
+		p := e.enqueue(e.rounds.queueFor(tries, conflicted), read)
+		result := p.awaitTurn(ctx, limit.C)
+		if result == granted && e.confirmRead(ctx, &p.read) == nil {
+			return p
+		}
+
+		p.Leave()
+		if result != keyTaken {
+			return nil
+		}
+	}
+}
+
+// enqueue returns a place in the next round of queue.
+func (e engine) enqueue(queue *share.Group[*place], read recordRead) *place {
+	p, ctx := e.newPlace(read)
+	e.rounds.places.Add(1)
+
+	e.conns.spawn(func() {
+		err := queue.Do(ctx, p)
+		e.rounds.places.Add(-1)
+
+		p.ended <- err
+		p.announce(noRound)
+	})
+	return p
+}
