@@ -114,7 +114,7 @@ func bookedEntries(t *testing.T, db *postgres.DB) (total int) {
 	return total
 }
 
-func TestL191NoReplicaStarves(t *testing.T) {
+func TestL189NoReplicaStarves(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("makes thousands of commits")
