@@ -52,7 +52,6 @@ func shuffled[T any](all []T) []T {
 // half of the time that ctx has left, it chooses among those that it has seen.
 func (list lister) randomPage(ctx context.Context) (keyPage, error) {
 	began := time.Now()
-	deadline, hasDeadline := ctx.Deadline()
 
 	page, err := list.page(ctx, "")
 	if err != nil {
@@ -62,7 +61,7 @@ func (list lister) randomPage(ctx context.Context) (keyPage, error) {
 	chosen := page
 	seen := len(page.keys)
 	for page.next != "" && ctx.Err() == nil {
-		if hasDeadline && time.Since(began) >= time.Until(deadline) {
+		if halfTimeIsOver(ctx, began) {
 			break
 		}
 
@@ -118,12 +117,24 @@ func (r *run) pages(ctx context.Context, list lister) iter.Seq[[]string] {
 // visitEach calls visit for each item, which stands for a key, and removes the rows that visit has taken.
 func visitEach[T any](ctx context.Context, r *run, items []T, visit func(context.Context, T)) {
 	for part := range slices.Chunk(items, keysPerFlush) {
+		began := time.Now()
 		for _, item := range part {
 			if !r.goesOn(ctx) {
 				return
 			}
 			visit(ctx, item)
+
+			if halfTimeIsOver(ctx, began) { // The deadline would discard the batch.
+				r.flush(ctx)
+				began = time.Now()
+			}
 		}
 		r.flush(ctx)
 	}
+}
+
+// halfTimeIsOver reports whether half of the time from began to the deadline of ctx has passed.
+func halfTimeIsOver(ctx context.Context, began time.Time) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && time.Since(began) >= time.Until(deadline)
 }

@@ -82,6 +82,23 @@ func TestASlowListingLeavesTimeToRemoveRows(t *testing.T) {
 	})
 }
 
+func TestADeadlineWithinTheFirstBatchStillRemovesRows(t *testing.T) {
+	onEachSort(t, func(t *testing.T, as func(*store) durable.Engine) {
+		s := newStore(100, 1, 1)
+		s.pageLen = 1000
+
+		ctx, cancel := context.WithTimeout(t.Context(), 20500*time.Millisecond)
+		defer cancel()
+
+		removed, err := expiry.Run(ctx, as(s), func(rowstore.Row) (bool, error) {
+			time.Sleep(time.Second)
+			return true, nil
+		})
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+		assert.Equal(t, removed, 20)
+	})
+}
+
 func TestRepliesAreBoundedInBytes(t *testing.T) {
 	t.Parallel()
 
