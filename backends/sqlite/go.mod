@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270101021141-d001e0bdc3aa
+	github.com/goferry/goferry v0.0.0-20270101105625-73d587598db7
 	modernc.org/sqlite v1.62.0
 )
 

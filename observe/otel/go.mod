@@ -4,8 +4,8 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270101021141-d001e0bdc3aa
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20261231232817-eb2cd07de871
+	github.com/goferry/goferry v0.0.0-20270101105625-73d587598db7
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20270101105625-73d587598db7
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 
