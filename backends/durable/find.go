@@ -115,7 +115,7 @@ func findRows(ctx context.Context, engine Engine, key string, sortedIDs []string
 		return nil, err
 	}
 
-	all, err := engine.Rows(ctx, key)
+	all, err := engine.Rows(hint.InAnyOrder(ctx), key)
 	if err != nil {
 		return nil, err
 	}

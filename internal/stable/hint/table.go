@@ -1,0 +1,41 @@
+package hint
+
+import (
+	"context"
+	"reflect"
+)
+
+// TypedEngine is an engine whose rows are the columns of a user's table. It is a [RowCommitter], an [UnreadCommitter] and a
+// [RoundEngine] for a [TypedRow]. Find it with a type assertion too.
+//
+// The table's constraints judge the rows, so a refusal of CommitWithRows is the batch's answer. CommitWithRows also takes
+// the fence of a pending record, which stays pending.
+type TypedEngine interface {
+	// RowType returns the type whose fields are the columns.
+	RowType() reflect.Type
+}
+
+// TypedRow is a row that is not encoded.
+type TypedRow[Row any] struct {
+	ID  string
+	Row Row
+}
+
+// TableKind is the bundled engine of a kind that may belong to a [TypedEngine]. If it does, the engine only lists records
+// and measures their lag, and refuses everything else that concerns records or rows. Record is durable.StoredRecord.
+type TableKind[Record any] interface {
+	// TableOfRows returns the name of the user's table, or "" for an ordinary kind. It sends no request.
+	TableOfRows() string
+	// ReadTableRecord returns what the Read of the TypedEngine would.
+	ReadTableRecord(ctx context.Context, key string) (Record, error)
+}
+
+type anyOrderKey struct{}
+
+// InAnyOrder returns the context for a call of an engine's Rows whose caller does not rely on their order.
+func InAnyOrder(ctx context.Context) context.Context {
+	return context.WithValue(ctx, anyOrderKey{}, true)
+}
+
+// AllowsAnyOrder reports whether ctx comes from [InAnyOrder].
+func AllowsAnyOrder(ctx context.Context) bool { return ctx.Value(anyOrderKey{}) != nil }

@@ -1,0 +1,102 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/pipeline/enginecall"
+	"github.com/goferry/goferry/internal/stable/hint"
+)
+
+// This file connects a [Store] to the requests in which an engine commits a record together with its rows.
+
+// addCommits gives s those that engine has.
+func (s *shortcuts[Row]) addCommits(engine durable.Engine, rows codec.Codec[Row, []byte]) {
+	typed, isTyped := engine.(hint.TypedEngine)
+	if !isTyped {
+		encodedForm(rows).addCommits(s, engine)
+		return
+	}
+
+	if row := reflect.TypeFor[Row](); row != typed.RowType() {
+		panic(fmt.Sprintf("outbox: OnEngine: the engine's table was opened for %v, not for %v", typed.RowType(), row))
+	}
+	typedForm[Row]().addCommits(s, engine)
+	s.judgesRows = true
+}
+
+// rowForm translates between entries and the type Stored, in which an engine takes rows. Keys and IDs are stored as they are.
+type rowForm[Row, Stored any] struct {
+	encode func(Entry[Row]) (Stored, error)
+	decode func(Stored) (Entry[Row], error)
+}
+
+func encodedForm[Row any](rows codec.Codec[Row, []byte]) rowForm[Row, durable.StoredRow] {
+	return rowForm[Row, durable.StoredRow]{
+		encode: func(entry Entry[Row]) (durable.StoredRow, error) {
+			body, err := rows.Encode(entry.Row)
+			return durable.StoredRow{ID: entry.ID, Body: body}, err
+		},
+		decode: func(stored durable.StoredRow) (Entry[Row], error) {
+			row, err := rows.Decode(stored.Body)
+			return Entry[Row]{ID: stored.ID, Row: row}, err
+		},
+	}
+}
+
+func typedForm[Row any]() rowForm[Row, hint.TypedRow[Row]] {
+	return rowForm[Row, hint.TypedRow[Row]]{
+		encode: func(entry Entry[Row]) (hint.TypedRow[Row], error) {
+			return hint.TypedRow[Row]{ID: entry.ID, Row: entry.Row}, nil
+		},
+		decode: func(typed hint.TypedRow[Row]) (Entry[Row], error) {
+			return Entry[Row]{ID: typed.ID, Row: typed.Row}, nil
+		},
+	}
+}
+
+func (f rowForm[Row, Stored]) addCommits(s *shortcuts[Row], engine durable.Engine) {
+	if committer, ok := engine.(hint.RowCommitter[backends.Fence, Stored]); ok {
+		s.swapWithRows = f.swapBy(committer.CommitWithRows)
+	}
+	if committer, ok := engine.(hint.UnreadCommitter[backends.Fence, Stored]); ok {
+		s.swapUnread = f.swapBy(committer.CommitUnread)
+		s.cache = new(recordCache)
+	}
+	if rounds, ok := engine.(hint.RoundEngine[backends.Fence, durable.StoredRecord, Stored]); ok {
+		s.joinRound = f.joinBy(rounds)
+	}
+}
+
+// swapBy returns a function that replaces the record that has a token, and inserts entries. It does both or neither.
+func (f rowForm[Row, Stored]) swapBy(
+	commit func(ctx context.Context, key string, fence backends.Fence, body []byte, rows []Stored) (backends.Fence, error),
+) swapWithRowsFunc[Row] {
+	return func(ctx context.Context, key, token string, body []byte, entries []Entry[Row]) (string, error) {
+		if err := backends.Ended(ctx, "commit", key); err != nil {
+			return "", err
+		}
+		read, err := recordAt[Row](key, token)
+		if err != nil {
+			return "", err
+		}
+
+		rows := make([]Stored, len(entries))
+		for i, entry := range entries {
+			rows[i], err = f.encode(entry)
+			if err != nil {
+				return "", &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: backends.ErrInvalid}
+			}
+		}
+
+		fence, err := commit(ctx, key, read.Fence, body, rows)
+		if err != nil {
+			return "", enginecall.Error(ctx, "commit", key, err)
+		}
+		return tokenOf(fence), nil
+	}
+}
