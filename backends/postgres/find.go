@@ -21,32 +21,40 @@ func (e engine) CheckIDs(key string, ids []string) error {
 
 // FindRows implements [durable.RowFinder].
 func (e engine) FindRows(ctx context.Context, key string, ids []string) ([]durable.StoredRow, error) {
-	_, rows, err := e.readRows(ctx, &recordRead{storeKey: storeKey{e.kind, key}, ids: ids, rowsOnly: true})
+	if err := e.checkBundled(); err != nil {
+		return nil, err
+	}
+
+	_, rows, err := e.readRows(ctx, e.bundled, &recordRead{storeKey: storeKey{e.kind, key}, ids: ids, rowsOnly: true})
 	return rows, err
 }
 
 // ReadWithRows implements [hint.RowReader].
 func (e engine) ReadWithRows(ctx context.Context, key string, ids []string) (durable.StoredRecord, []durable.StoredRow, error) {
-	return e.readRows(ctx, &recordRead{storeKey: storeKey{e.kind, key}, ids: ids})
+	if err := e.checkBundled(); err != nil {
+		return durable.StoredRecord{}, nil, err
+	}
+
+	return e.readRows(ctx, e.bundled, &recordRead{storeKey: storeKey{e.kind, key}, ids: ids})
 }
 
 // readRows runs a read that has IDs. It rejects those that no row can have.
-func (e engine) readRows(ctx context.Context, op *recordRead) (durable.StoredRecord, []durable.StoredRow, error) {
+func (e engine) readRows(ctx context.Context, table *rowTable, op *recordRead) (durable.StoredRecord, []durable.StoredRow, error) {
 	if err := e.checkWrite(op.key, op.size(), op.ids); err != nil {
 		return durable.StoredRecord{}, nil, classify(ctx, err)
 	}
 
-	if err := e.readRecord(ctx, op); err != nil {
+	if err := e.readRecord(ctx, table, op); err != nil {
 		return durable.StoredRecord{}, nil, err
 	}
 	return op.record, op.rows, nil
 }
 
 // recordsStatement returns the SQL and the arguments that read what ops ask for.
-func (d *DB) recordsStatement(ops []*recordRead) (sql string, args []any) {
+func (t *rowTable) recordsStatement(ops []*recordRead) (sql string, args []any) {
 	kinds, keys := kindsAndKeys(ops)
 	if !slices.ContainsFunc(ops, func(op *recordRead) bool { return len(op.ids) > 0 }) {
-		return d.sql.read, []any{kinds, keys}
+		return t.db.sql.read, []any{kinds, keys}
 	}
 
 	rowsOnly := make([]bool, len(ops))
@@ -59,5 +67,5 @@ func (d *DB) recordsStatement(ops []*recordRead) (sql string, args []any) {
 			ids = append(ids, id)
 		}
 	}
-	return d.sql.readWithRows, []any{kinds, keys, rowsOnly, numbers, ids}
+	return t.sql.readWithRows, []any{kinds, keys, rowsOnly, numbers, ids}
 }

@@ -152,9 +152,13 @@ func pinWithin(lockTimeout time.Duration) statement {
 	if lockTimeout == sessionLockTimeout {
 		return pin
 	}
+	return statement{sql: pin.sql + ", " + setLockTimeout(lockTimeout)}
+}
 
+// setLockTimeout returns an SQL expression that sets the lock timeout of the transaction.
+func setLockTimeout(lockTimeout time.Duration) string {
 	millis := max(1, lockTimeout.Milliseconds()) // Zero would disable the timeout.
-	return statement{sql: fmt.Sprintf("%s, set_config('lock_timeout', '%d', true)", pin.sql, millis)}
+	return fmt.Sprintf("set_config('lock_timeout', '%d', true)", millis)
 }
 
 // isBlocked reports whether a write has certainly applied nothing, and has failed only because it did not get a lock or
@@ -214,6 +218,8 @@ type writeGroup[T rowWrite] struct {
 	// retries batches the writes that wait for a lock that findLockedRows does not see. In the embedded Group they
 	// would block other writes again.
 	retries *share.Group[T]
+	// pollLimit is how long a blocked write is retried.
+	pollLimit time.Duration
 }
 
 // newWriteGroup starts a writeGroup that runs its batches with run.
@@ -238,7 +244,7 @@ func newWriteGroup[T rowWrite](d *DB, run writeFunc[T]) *writeGroup[T] {
 	retryConfig.Workers = 1
 	retryConfig.Slow = 0
 
-	return &writeGroup[T]{Group: share.New(config), run: run, retries: share.New(retryConfig)}
+	return &writeGroup[T]{Group: share.New(config), run: run, retries: share.New(retryConfig), pollLimit: d.config.Timeout / 2}
 }
 
 func (w *writeGroup[T]) close() {
@@ -277,7 +283,7 @@ func (w *writeGroup[T]) do(ctx context.Context, d *DB, op T) error {
 		return lastErr
 	}
 
-	err := d.retryWhileBlocked(ctx, waitInServer, rejoinIfFree)
+	err := d.retryWhileBlocked(ctx, w.pollLimit, waitInServer, rejoinIfFree)
 	if err == nil {
 		d.gate.Clear(key)
 	}
@@ -285,10 +291,10 @@ func (w *writeGroup[T]) do(ctx context.Context, d *DB, op T) error {
 }
 
 // retryWhileBlocked repeats a write until no lock is in its way. If it gets the mutex locks.waiter, it calls
-// waitInServer, whose result is final. Otherwise it calls try, and gives up after half of Config.Timeout with an error
+// waitInServer, whose result is final. Otherwise it calls try, and gives up after limit with an error
 // that says that nothing was written.
-func (d *DB) retryWhileBlocked(ctx context.Context, waitInServer, try func() error) error {
-	return poll(ctx, d.config.Timeout/2, func() (blocked bool, err error) {
+func (d *DB) retryWhileBlocked(ctx context.Context, limit time.Duration, waitInServer, try func() error) error {
+	return poll(ctx, limit, func() (blocked bool, err error) {
 		if isWaiter := d.locks.waiter.TryLock(); isWaiter {
 			defer d.locks.waiter.Unlock()
 

@@ -13,11 +13,11 @@ type Place = *place
 func (d *DB) RoundOf(keys ...string) []Place {
 	places := make([]*place, len(keys))
 	for i, key := range keys {
-		places[i], _ = d.Engine("test").newPlace(recordRead{storeKey: storeKey{"test", key}})
+		places[i], _ = d.Engine("test").newPlace(d.bundled, recordRead{storeKey: storeKey{"test", key}})
 	}
 
 	d.conns.spawn(func() {
-		runner := roundRunner{d, d.roundSQL.tryLocks, time.Minute}
+		runner := roundRunner{d, d.bundled, d.roundSQL.tryLocks, time.Minute}
 		for i, err := range runner.run(context.Background(), places) {
 			places[i].ended <- err
 			places[i].announce(noRound)

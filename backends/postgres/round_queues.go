@@ -29,7 +29,7 @@ const (
 	turnLimit = time.Second
 )
 
-// rounds has the queues of a DB's rounds.
+// rounds has the queues of the rounds of a [rowTable].
 type rounds struct {
 	sideBySide *share.Group[*place] // Trying rounds that start at once, so that a light load waits for no other round.
 	trying     *share.Group[*place] // One at a time, so that many batches share each.
@@ -38,7 +38,8 @@ type rounds struct {
 	places atomic.Int64 // How many are queued or in a round.
 }
 
-func (d *DB) startRounds() {
+func (t *rowTable) startRounds() {
+	d := t.db
 	start := func(runner roundRunner, workers int, slow time.Duration) *share.Group[*place] {
 		return share.New(share.Config[*place]{
 			Workers: workers,
@@ -49,12 +50,12 @@ func (d *DB) startRounds() {
 		})
 	}
 
-	trying := roundRunner{d, d.roundSQL.tryLocks, briefStep}
-	d.rounds.sideBySide = start(trying, fewBatches, slowCall)
-	d.rounds.trying = start(trying, 1, slowCall)
+	trying := roundRunner{d, t, d.roundSQL.tryLocks, briefStep}
+	t.rounds.sideBySide = start(trying, fewBatches, slowCall)
+	t.rounds.trying = start(trying, 1, slowCall)
 
 	// It is normal for a waiting round to be slow. Others beside it would take the connections of the trying rounds.
-	d.rounds.waiting = start(roundRunner{d, d.roundSQL.awaitLocks, turnLimit}, 1, 0)
+	t.rounds.waiting = start(roundRunner{d, t, d.roundSQL.awaitLocks, turnLimit}, 1, 0)
 }
 
 // queueFor returns the queue for a batch that has found its lock taken so many times.
@@ -72,6 +73,15 @@ func (r *rounds) queueFor(tries int, conflicted bool) *share.Group[*place] {
 func (e engine) JoinRound(
 	ctx context.Context, key string, ids []string, conflicted bool, wait time.Duration,
 ) hint.Place[backends.Fence, durable.StoredRecord, durable.StoredRow] {
+	if e.checkBundled() != nil {
+		return nil
+	}
+	return e.joinRound(ctx, e.bundled, key, ids, conflicted, wait)
+}
+
+func (e engine) joinRound(
+	ctx context.Context, table *rowTable, key string, ids []string, conflicted bool, wait time.Duration,
+) hint.Place[backends.Fence, durable.StoredRecord, durable.StoredRow] {
 	if e.config.MaxViewConns < 2 {
 		return nil // A waiting round would take the only slot.
 	}
@@ -84,7 +94,7 @@ func (e engine) JoinRound(
 	defer limit.Stop()
 
 	for tries := 0; ; tries++ {
-		p := e.enqueue(e.rounds.queueFor(tries, conflicted), read)
+		p := e.enqueue(table, table.rounds.queueFor(tries, conflicted), read)
 		result := p.awaitTurn(ctx, limit.C)
 		if result == granted && e.confirmRead(ctx, &p.read) == nil {
 			return p
@@ -98,13 +108,13 @@ func (e engine) JoinRound(
 }
 
 // enqueue returns a place in the next round of queue.
-func (e engine) enqueue(queue *share.Group[*place], read recordRead) *place {
-	p, ctx := e.newPlace(read)
-	e.rounds.places.Add(1)
+func (e engine) enqueue(table *rowTable, queue *share.Group[*place], read recordRead) *place {
+	p, ctx := e.newPlace(table, read)
+	table.rounds.places.Add(1)
 
 	e.conns.spawn(func() {
 		err := queue.Do(ctx, p)
-		e.rounds.places.Add(-1)
+		table.rounds.places.Add(-1)
 
 		p.ended <- err
 		p.announce(noRound)

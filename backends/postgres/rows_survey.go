@@ -12,6 +12,10 @@ var _ rowstore.Surveyor = engine{}
 
 // ListKeys implements [rowstore.Surveyor].
 func (e engine) ListKeys(ctx context.Context, from string) (keys []string, next string, err error) {
+	if err := e.checkBundled(); err != nil {
+		return nil, "", err
+	}
+
 	keys, err = queryColumn[string](ctx, e, e.sql.keys, from, rowstore.MaxSurveyedKeys)
 	if len(keys) == rowstore.MaxSurveyedKeys {
 		next = keyAfter(keys[len(keys)-1])

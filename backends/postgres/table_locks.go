@@ -50,10 +50,11 @@ func (d *DB) noteTableLock(sql string, err error) {
 // tableLockKey returns the key of sql in locks.blockedByTable. The statements that insert rows share one, because a
 // write that is blocked in one of them continues with another. So do the two forms of a record's update.
 func (d *DB) tableLockKey(sql string) string {
+	rows := &d.bundled.sql
 	switch sql {
-	case d.sql.settle, d.sql.settleOne, d.throughSQL.create, d.throughSQL.update, d.throughSQL.updateOne,
-		d.throughSQL.updateUnread, d.throughSQL.updateOneUnread:
-		return d.sql.put
+	case rows.settle, rows.settleOne, rows.through.create, rows.through.update, rows.through.updateOne,
+		rows.through.updateUnread, rows.through.updateOneUnread:
+		return rows.put
 	case d.sql.updateOne:
 		return d.sql.update
 	}

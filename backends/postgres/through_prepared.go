@@ -31,23 +31,30 @@ func (d *DB) sendKeeping(ctx context.Context, conn *pgx.Conn, write statement) e
 	writeAt := 2
 
 	if memory[write.sql] == nil && d.knowsTypes() {
-		if err := d.beginAndPrepare(ctx, conn, write.sql); err != nil {
+		if err := d.beginAndPrepare(ctx, conn, pinBriefly, write.sql); err != nil {
 			return err
 		}
 		all = all[writeAt:]
 		writeAt = 0
 	}
+	return d.sendKept(ctx, conn, all, writeAt)
+}
+
+// sendKept sends all statements, of which conn keeps the one with the index keptAt.
+func (d *DB) sendKept(ctx context.Context, conn *pgx.Conn, all []statement, keptAt int) error {
 	if d.queryMode != pgx.QueryExecModeCacheDescribe {
 		return send(ctx, conn, all...)
 	}
 
 	// This mode must leave nothing on the server, and pgx has no call that keeps only a description. But it does not
 	// describe a QueuedQuery twice. pgx does not promise that, so TestWriteThroughAfterAnEviction checks it.
+	memory := conn.PgConn().CustomData()
+	kept := all[keptAt]
 	batch := batchOf(all)
-	query := batch.QueuedQueries[writeAt]
-	if described, ok := memory[write.sql].(pgx.QueuedQuery); ok {
+	query := batch.QueuedQueries[keptAt]
+	if described, ok := memory[kept.sql].(pgx.QueuedQuery); ok {
 		*query = described
-		query.Arguments = write.args
+		query.Arguments = kept.args
 	}
 	if _, err := sendBatch(ctx, conn, batch, all); err != nil {
 		return err
@@ -57,20 +64,20 @@ func (d *DB) sendKeeping(ctx context.Context, conn *pgx.Conn, write statement) e
 	described := *query
 	described.Arguments = nil
 	described.Fn = nil
-	memory[write.sql] = described
+	memory[kept.sql] = described
 	return nil
 }
 
-// beginAndPrepare begins a transaction with a brief lock timeout. If the query mode has prepared statements, it then
+// beginAndPrepare begins a transaction and runs timeout, which sets a lock timeout. If the query mode has prepared statements, it then
 // prepares sql for the life of conn.
-func (d *DB) beginAndPrepare(ctx context.Context, conn *pgx.Conn, sql string) error {
+func (d *DB) beginAndPrepare(ctx context.Context, conn *pgx.Conn, timeout statement, sql string) error {
 	if d.queryMode != pgx.QueryExecModeCacheStatement {
-		return send(ctx, conn, statement{sql: begin}, pinBriefly)
+		return send(ctx, conn, statement{sql: begin}, timeout)
 	}
 
 	// The empty transaction makes pgx prepare the statements that follow sql now, which saves a round trip.
 	empty := []statement{{sql: begin}, {sql: checkDeferred}, {sql: commit}}
-	if err := send(ctx, conn, append(empty, statement{sql: begin}, pinBriefly)...); err != nil {
+	if err := send(ctx, conn, append(empty, statement{sql: begin}, timeout)...); err != nil {
 		return err
 	}
 	if _, err := conn.Prepare(ctx, sql, sql); err != nil {

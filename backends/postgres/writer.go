@@ -122,8 +122,8 @@ func (d *DB) update(ctx context.Context, lockTimeout time.Duration, batch []*com
 }
 
 // settle is the writeFunc for projections of records.
-func (d *DB) settle(ctx context.Context, lockTimeout time.Duration, batch []*settleOp) []error {
-	return runBatch(ctx, d, batch, func(ctx context.Context, ops []*settleOp, errs []error) error {
+func (t *rowTable) settle(ctx context.Context, lockTimeout time.Duration, batch []*settleOp) []error {
+	return runBatch(ctx, t.db, batch, func(ctx context.Context, ops []*settleOp, errs []error) error {
 		var (
 			kinds, keys []string
 			fences      []int64
@@ -148,14 +148,14 @@ func (d *DB) settle(ctx context.Context, lockTimeout time.Duration, batch []*set
 			}
 		}
 
-		sql := d.sql.settle
+		sql := t.sql.settle
 		args := []any{kinds, keys, fences, hasView, views, rowOps, ids, bodies}
 		if len(ops) == 1 {
-			sql = d.sql.settleOne
+			sql = t.sql.settleOne
 			args = []any{kinds[0], keys[0], fences[0], hasView[0], views[0], ids, bodies}
 		}
 
-		return d.transactOnce(ctx, lockTimeout, statement{sql, args, func(rows pgx.Rows) error {
+		return t.access.transactOnce(ctx, lockTimeout, statement{sql, args, func(rows pgx.Rows) error {
 			var n int64
 			if err := rows.Scan(&n); err != nil {
 				return err
@@ -167,8 +167,8 @@ func (d *DB) settle(ctx context.Context, lockTimeout time.Duration, batch []*set
 }
 
 // put is the writeFunc for rows that are inserted without a fence.
-func (d *DB) put(ctx context.Context, lockTimeout time.Duration, batch []*putOp) []error {
-	return runBatch(ctx, d, batch, func(ctx context.Context, ops []*putOp, errs []error) error {
+func (t *rowTable) put(ctx context.Context, lockTimeout time.Duration, batch []*putOp) []error {
+	return runBatch(ctx, t.db, batch, func(ctx context.Context, ops []*putOp, errs []error) error {
 		var kinds, keys, ids []string
 		var bodies [][]byte
 		for _, op := range ops {
@@ -181,6 +181,6 @@ func (d *DB) put(ctx context.Context, lockTimeout time.Duration, batch []*putOp)
 		}
 
 		clear(errs) // A put cannot conflict: it also succeeds for rows that the view already has.
-		return d.transactOnce(ctx, lockTimeout, statement{sql: d.sql.put, args: []any{kinds, keys, ids, bodies}})
+		return t.access.transactOnce(ctx, lockTimeout, statement{sql: t.sql.put, args: []any{kinds, keys, ids, bodies}})
 	})
 }

@@ -30,7 +30,7 @@ var layers = []layer{
 	{"ferry", "ferry", "helpers retries errors"},
 	{"fold", "fold", "retries errors"},
 
-	{"databases", "backends/sqlite backends/postgres backends/mongodb backends/etcd", "modules stores contract helpers retries errors"},
+	{"databases", "backends/sqlite backends/postgres/ backends/mongodb backends/etcd", "modules stores contract helpers retries errors"},
 	{"stores", "backends/durable/ backends/codec backends/memory backends/internal/ internal/stable/share internal/pipeline/enginecall",
 		"contract helpers retries errors"},
 	{"contract", "backends internal/pipeline/undecoded", "errors"},

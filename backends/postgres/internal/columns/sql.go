@@ -1,0 +1,117 @@
+package columns
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// Each exported method here returns a complete query. Its parameters key and id are SQL expressions of the type text, which
+// must qualify their column names, because the table may have the same. The table's alias is own.
+
+func quoted(name string) string { return pgx.Identifier{name}.Sanitize() }
+
+func (c *column) inOwn() string { return "own." + quoted(c.Name) }
+
+// cast returns the value of c that an SQL expression has as text.
+func (c *column) cast(text string) string { return text + "::" + c.Type }
+
+// list returns the texts of items, separated by commas.
+func list[T any](items []T, text func(T) string) string {
+	texts := make([]string, len(items))
+	for i, item := range items {
+		texts[i] = text(item)
+	}
+	return strings.Join(texts, ", ")
+}
+
+// unchanged returns an SQL condition that raises an error of class 42 if a column has got another type, or if row security
+// has been enabled. Otherwise the cast to a narrower, earlier type would reject or round good values.
+func (l *Layout) unchanged() string {
+	actual := list(l.inserted(), func(c *column) string { return fmt.Sprintf("pg_typeof((NULL::%s).%s)", l.name, quoted(c.Name)) })
+	expected := list(l.inserted(), func(c *column) string { return fmt.Sprint(c.DeclaredOID) })
+
+	return fmt.Sprintf(`(SELECT CASE WHEN ARRAY[%s]::oid[] = '{%s}' AND NOT row_security_active(%d::oid) THEN true
+		ELSE current_setting('goferry.table_has_changed')::bool END)`, actual, expected, l.oid)
+}
+
+// Insert inserts the rows of the query source, whose columns are a key, an ID, a result of [Layout.Encode], and a number
+// that orders the rows of a key. It skips a row that the unique index already has.
+func (l *Layout) Insert(source string) string { return l.insertWhere(source, "true") }
+
+// InsertMissing is like Insert, but skips any row whose key has its ID, before a type or a constraint can reject it.
+func (l *Layout) InsertMissing(source string) string {
+	return l.insertWhere(source, "NOT EXISTS ("+l.Probe("source.key", "source.id")+")")
+}
+
+func (l *Layout) insertWhere(source, condition string) string {
+	values := []string{l.key.cast("key"), l.id.cast("id")}
+	for i, c := range l.written {
+		values = append(values, c.cast(fmt.Sprintf("texts[%d]", i+1)))
+	}
+
+	return `INSERT INTO ` + l.name + ` (` + list(l.inserted(), func(c *column) string { return quoted(c.Name) }) + `)
+	SELECT ` + strings.Join(values, ", ") + ` FROM (
+		SELECT key, id, convert_from(body, 'UTF8')::text[] AS texts FROM (` + source + `) AS source (key, id, body, seq)
+		WHERE ` + condition + ` ORDER BY key COLLATE "C", seq OFFSET 0
+	) AS parsed WHERE ` + l.unchanged() + `
+	ON CONFLICT (` + list(l.unique, func(c indexColumn) string { return quoted(c.Name) }) + `) DO NOTHING`
+}
+
+// Select returns the columns id and body of a row, if it exists. The body is for [Layout.Decode].
+func (l *Layout) Select(key, id string) string {
+	return "SELECT * FROM (" + l.lookUp(id+" AS id, "+l.body(), key, id) + ") AS found WHERE " + l.unchanged()
+}
+
+// Probe returns a row without columns if a row exists. It is only for a statement with an insert, which checks the types.
+func (l *Layout) Probe(key, id string) string {
+	return "SELECT FROM (" + l.lookUp("", key, id) + ") AS found"
+}
+
+// SelectAll returns what Select would, for all rows of key.
+func (l *Layout) SelectAll(key string) string {
+	return "SELECT " + l.id.inOwn() + "::text, " + l.body() + " FROM " + l.rowsOf(key)
+}
+
+// Delete deletes the rows of key, if an SQL condition holds.
+func (l *Layout) Delete(key, condition string) string {
+	return "DELETE FROM " + l.rowsOf(key) + " AND " + condition
+}
+
+func (l *Layout) rowsOf(key string) string {
+	return l.name + " AS own WHERE " + l.key.inOwn() + " = " + l.key.cast(key) + " AND " + l.unchanged()
+}
+
+func (l *Layout) body() string {
+	return "convert_to(ROW(" + list(l.read, (*column).inOwn) + ")::text, 'UTF8') AS body"
+}
+
+// lookUp returns a query for one row that can use only an index on both the key and the ID.
+//
+// With two equalities, the planner may take any index that has one of the columns, and read a key's whole history. ANY and
+// BETWEEN select the same row, but keep the ORDER BY relevant. With sorts disabled, that decides the index.
+func (l *Layout) lookUp(selectList, key, id string) string {
+	first, firstValue := l.key.inOwn(), l.key.cast(key)
+	second, secondValue := l.id.inOwn(), l.id.cast(id)
+	if l.unique[0].Name == l.id.Name {
+		first, second = second, first
+		firstValue, secondValue = secondValue, firstValue
+	}
+
+	return fmt.Sprintf("SELECT %s FROM %s AS own WHERE %s = ANY (ARRAY[%s]) AND %s BETWEEN %s AND %[6]s ORDER BY %s LIMIT 1",
+		selectList, l.name, first, firstValue, second, secondValue, list(l.unique[:2], indexColumn.order))
+}
+
+func (c indexColumn) order() string {
+	byOptions := [...]string{"", " DESC NULLS LAST", " NULLS FIRST", " DESC"}
+	return "own." + quoted(c.Name) + byOptions[c.Options&3]
+}
+
+// PinLookups returns what a select list that disables sorts must also have, with its comma.
+func (l *Layout) PinLookups() string {
+	if l.serverVersion < 13 {
+		return ""
+	}
+	return ", set_config('enable_incremental_sort', 'off', true)"
+}

@@ -1,0 +1,91 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// Table names a table of your own, for [OpenTable].
+type Table struct {
+	// Name is written as in SQL: "movement", "stock.movement" or `"Movement"`. Without a schema, it is looked up once, in
+	// the pool's search_path.
+	Name string
+	// Key and ID are the exact names, without quotes, of the columns for a row's key and for the ID of its input.
+	Key, ID string
+
+	_ struct{}
+}
+
+// OpenTable returns an engine for outbox.OnEngine[Row] that keeps its rows in the columns of table. The states stay in the
+// records of db, under kind. Give each table one kind, and open it once per DB, with which it is closed.
+//
+// OpenTable checks the table, and its error says what to change. It panics for a kind that [DB.Kind] does not take, and for
+// a Row that [codec.JSON] does not support.
+//
+// # Columns
+//
+// Row is a struct whose fields match columns as for pgx.RowToStructByName, and pgx converts their values. Enums, arrays and
+// domains need no registration, and codecs that you have registered are not used. Other columns get their defaults. Fields
+// for the key and the ID are optional, and are only read. NULL is read as the zero value, and a nil slice or map is written
+// as an empty one if its column is NOT NULL.
+//
+// Columns round as in any INSERT, and a duplicate gets what they have kept, so round in the step. A trigger must neither
+// skip a row nor change its key or ID. Page and expire the rows with your own SQL, because the Rows, Page and Expire of
+// outbox.Store fail. The ID of a deleted row is forgotten.
+//
+// # Keys and IDs
+//
+// Their columns are text or varchar with a deterministic collation, uuid, or integers. A key or an ID that its column would
+// change is a bad input: write a UUID in lower case with dashes, and an integer in its shortest form.
+//
+// The table needs a unique index that begins with the two columns, preferably with the key. NOT NULL columns of Row may
+// follow, as partitions by time require. Each lookup then probes every partition.
+//
+// The role needs SELECT and INSERT on the table, and DELETE for the engine's Delete. Row security must not apply to it.
+//
+// # Constraints
+//
+// With outbox.Config.WriteThrough or SharedKeys, a state is only ever committed together with its rows. If a constraint, a
+// column's type or a trigger rejects a row, that input fails with an error for which failure.IsBadInput is true, and its
+// ID stays free. A ferry commits the other inputs of the batch. "Errors" in the package's documentation says how a trigger
+// can report an outage instead.
+//
+// A fault of the table fails the batch with a transient error. Such faults are a missing partition, a revoked grant, and a
+// constraint on columns that Row does not have. So let the step reject a time for which no partition will exist.
+//
+// Without these options, or if you wrap the engine or its Store, a rejected row waits in its record, as on any table. To end
+// the wait, remove the cause, or insert a row with the same key and ID. A wrapper of the engine should be a
+// [durable.Wrapper], or each duplicate reads all rows of its key.
+//
+// # Migrations
+//
+// You can add and widen columns while processes run. They notice a changed type at their next statement. While the table
+// is locked, each attempt of a call waits for about Config.LockTimeout, and then fails with a transient error. The waiting
+// calls of a DB leave the application a connection of the pool.
+//
+// # The kind
+//
+// The first OpenTable of a kind stores that the kind belongs to a table. It takes over the records of an earlier outbox,
+// but fails if that has left bundled rows: see docs/rows.md#moving-rows-to-a-typed-table. This cannot be undone.
+//
+// From then on, the engine of [DB.Kind] refuses the kind. In a process that had called [Open] before, and in releases up to
+// 0.14, it cannot decode the existing records, but it can create a key. The table's engine refuses such a key until you have
+// moved its rows in the same way.
+func OpenTable[Row any](ctx context.Context, db *DB, kind string, table Table) (durable.Engine, error) {
+	durable.CheckKind(kind)
+	rows := codec.JSON[Row]()
+	records := engine{db, kind}
+
+	live, err := openLiveTable(ctx, db, table, reflect.TypeFor[Row]())
+	if err == nil {
+		err = records.claimFor(ctx, live.current.Load().layout.Name())
+	}
+	if err == nil {
+		return &tableEngine[Row]{records: records, live: live, json: rows}, nil
+	}
+	return nil, fmt.Errorf("postgres: open table %q: %w", table.Name, err)
+}

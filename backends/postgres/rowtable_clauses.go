@@ -1,0 +1,79 @@
+package postgres
+
+import "strings"
+
+// rowClauses says where the rows are. Each field is a complete query for a placeholder of [rowTableQueries], and may refer
+// to the arguments and the named queries of its statement.
+//
+// The inserts skip a row whose ID its key has already. They sort their rows, so that a statement locks all its records
+// before the first row, and two statements cannot deadlock.
+type rowClauses struct {
+	// These insert waiting rows, for settle, settleOne and put.
+	insertSettled, insertOfOneSettled, insertUnfenced string
+	// These insert the rows of the records in the query stored, for [throughQueries].
+	insertStored, insertOneStored string
+
+	// selectAsked returns the id and the body of the row asked.id of operation n.
+	selectAsked string
+	// probeAsked finds the same row, and probeOne that of updateOne. They return no columns.
+	probeAsked, probeOne string
+
+	// deleteOfGone deletes the rows of the record in the query gone.
+	deleteOfGone string
+}
+
+// placeholders returns a replacer that makes a single pass, so a user's name in a clause is never taken for a placeholder.
+func (c rowClauses) placeholders(schema string) *strings.Replacer {
+	return placeholdersOf(schema,
+		"INSERT_SETTLED", c.insertSettled,
+		"INSERT_OF_ONE_SETTLED", c.insertOfOneSettled,
+		"INSERT_UNFENCED", c.insertUnfenced,
+		"INSERT_STORED", c.insertStored,
+		"INSERT_ONE_STORED", c.insertOneStored,
+		"SELECT_ASKED", c.selectAsked,
+		"PROBE_ASKED", c.probeAsked,
+		"PROBE_ONE", c.probeOne,
+		"DELETE_OF_GONE", c.deleteOfGone)
+}
+
+// bundledClauses returns the clauses for the table view_row.
+func bundledClauses(schema string) rowClauses {
+	r := placeholdersOf(schema)
+	return rowClauses{
+		insertSettled: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
+	SELECT kind, key, id, seq, body FROM settled JOIN (
+		SELECT n, id, body, nextval('SCHEMA.view_row_seq') AS seq
+		FROM unnest($6::bigint[], $7::text[], $8::bytea[]) AS row (n, id, body)
+	) AS row USING (n) ORDER BY kind, key, id COLLATE "C"
+	ON CONFLICT (kind, key, id) DO NOTHING`),
+
+		insertOfOneSettled: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
+	SELECT kind, key, id, seq, body FROM settled, (
+		SELECT id, body, nextval('SCHEMA.view_row_seq') AS seq FROM unnest($6::text[], $7::bytea[]) AS row (id, body)
+	) AS row ORDER BY id COLLATE "C"
+	ON CONFLICT (kind, key, id) DO NOTHING`),
+
+		insertUnfenced: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
+SELECT kind, key, id, seq, body FROM (
+	SELECT kind, key, id, body, nextval('SCHEMA.view_row_seq') AS seq
+	FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[]) AS row (kind, key, id, body)
+) AS row ORDER BY kind COLLATE "C", key COLLATE "C", id COLLATE "C", seq
+ON CONFLICT (kind, key, id) DO NOTHING`),
+
+		insertStored: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
+	SELECT kind, key, id, seq, body FROM stored JOIN (
+		SELECT n, id, body, nextval('SCHEMA.view_row_seq') AS seq
+		FROM unnest($5::bigint[], $6::text[], $7::bytea[]) AS row (n, id, body)
+	) AS row USING (n) ORDER BY kind, key, id COLLATE "C"
+	ON CONFLICT (kind, key, id) DO NOTHING`),
+
+		insertOneStored: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
+	SELECT $1::text, $2::text, $5::text, nextval('SCHEMA.view_row_seq'), $6::bytea FROM stored
+	ON CONFLICT (kind, key, id) DO NOTHING`),
+
+		selectAsked:  r.Replace(`SELECT id, body FROM SCHEMA.view_row WHERE kind = ($1::text[])[n] AND key = ($2::text[])[n] AND id = asked.id`),
+		probeAsked:   r.Replace(`SELECT FROM SCHEMA.view_row WHERE kind = ($1::text[])[n] AND key = ($2::text[])[n] AND id = asked.id`),
+		probeOne:     r.Replace(`SELECT FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text AND id = $5::text`),
+		deleteOfGone: r.Replace(`DELETE FROM SCHEMA.view_row WHERE kind = $1::text AND key = (SELECT key FROM gone)`),
+	}
+}

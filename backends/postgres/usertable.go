@@ -1,0 +1,193 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends/postgres/internal/columns"
+	"github.com/goferry/goferry/internal/stable/share"
+)
+
+// userTable is the [rowTable] for one layout of a table of [OpenTable]. The body of each of its rows is a result of
+// Layout.Encode, or an argument for Layout.Decode.
+//
+// Migrations lock such a table, so no statement waits for it without a lock timeout, not even while pgx prepares it. The
+// callers retry for Config.LockTimeout, and hold no connection in between.
+type userTable struct {
+	*rowTable
+	layout *columns.Layout
+
+	// Unlike those of view_row, these writes wait for locks, because their callers have no two steps to fall back on.
+	creates, updates *writeGroup[*throughOp]
+
+	beforeRead statement
+}
+
+// userTables is what the tables of [OpenTable] on one DB have in common.
+type userTables struct {
+	gate *share.Gate // It has a slot for each connection of the pool but one.
+
+	mu      sync.Mutex
+	closers []func() // guarded by mu
+	closed  bool     // guarded by mu
+}
+
+// closeWithDB makes [DB.Close] call closer. If it is too late for that, it calls closer itself, and fails.
+func (u *userTables) closeWithDB(closer func()) error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+
+	if u.closed {
+		closer()
+		return ErrClosed
+	}
+	u.closers = append(u.closers, closer)
+	return nil
+}
+
+func (u *userTables) close() {
+	u.mu.Lock()
+	u.closed = true
+	closers := u.closers
+	u.mu.Unlock()
+
+	closeAll(closers...)
+}
+
+func newUserTable(d *DB, layout *columns.Layout) (*userTable, error) {
+	t := &userTable{layout: layout}
+	t.beforeRead.sql = "SELECT " + setLockTimeout(briefLockTimeout) + ", " + columns.PinFormats + layout.PinLookups()
+
+	t.rowTable = newRowTable(d, userClauses(layout), t)
+	t.creates = newWriteGroup(d, t.writeThrough)
+	t.updates = newWriteGroup(d, t.writeThrough)
+
+	t.creates.pollLimit = d.config.LockTimeout
+	t.updates.pollLimit = d.config.LockTimeout
+	t.settles.pollLimit = d.config.LockTimeout
+	t.puts.pollLimit = d.config.LockTimeout
+
+	return t, d.userTables.closeWithDB(func() { closeAll(t.close, t.creates.close, t.updates.close) })
+}
+
+// userClauses takes keys from the arguments of a statement, because those of records have another collation than the user's.
+func userClauses(l *columns.Layout) rowClauses {
+	const (
+		keyOfOp  = `($2::text[])[asked.n]`
+		ofMany   = `SELECT ($2::text[])[n], id, body, seq FROM `
+		numbered = ` WITH ORDINALITY AS added (n, id, body, seq) USING (n)`
+	)
+
+	return rowClauses{
+		insertSettled: l.InsertMissing(ofMany + `settled JOIN unnest($6::bigint[], $7::text[], $8::bytea[])` + numbered),
+		insertOfOneSettled: l.InsertMissing(
+			`SELECT $2::text, added.* FROM settled, unnest($6::text[], $7::bytea[]) WITH ORDINALITY AS added`),
+		insertUnfenced: l.InsertMissing(
+			`SELECT key, id, body, seq FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[]) WITH ORDINALITY AS added (kind, key, id, body, seq)`),
+
+		insertStored:    l.Insert(ofMany + `stored JOIN unnest($5::bigint[], $6::text[], $7::bytea[])` + numbered),
+		insertOneStored: l.Insert(`SELECT $2::text, $5::text, $6::bytea, 1 FROM stored`),
+
+		selectAsked:  l.Select(keyOfOp, "asked.id"),
+		probeAsked:   l.Probe(keyOfOp, "asked.id"),
+		probeOne:     l.Probe("$2::text", "$5::text"),
+		deleteOfGone: l.Delete("$2::text", "EXISTS (SELECT FROM gone)"),
+	}
+}
+
+// submitThrough implements [rowAccess].
+func (t *userTable) submitThrough(ctx context.Context, op *throughOp) error {
+	if op.fence == 0 {
+		return t.creates.do(ctx, t.db, op)
+	}
+	return t.updates.do(ctx, t.db, op)
+}
+
+// writeThrough is the writeFunc of creates and updates.
+func (t *userTable) writeThrough(ctx context.Context, lockTimeout time.Duration, batch []*throughOp) []error {
+	return runBatch(ctx, t.db, batch, func(ctx context.Context, ops []*throughOp, errs []error) error {
+		return t.transactOnce(ctx, lockTimeout, t.throughWrite(ops, errs))
+	})
+}
+
+// transactOnce implements [rowAccess]. Only the first of statements may name the table.
+func (t *userTable) transactOnce(ctx context.Context, lockTimeout time.Duration, statements ...statement) error {
+	if lockTimeout == sessionLockTimeout {
+		lockTimeout = t.db.config.LockTimeout
+	}
+	settings := statement{sql: pinWithin(lockTimeout).sql + t.layout.PinLookups()}
+	before := []statement{{sql: begin}, settings}
+	after := slices.Concat(statements[1:], []statement{{sql: checkDeferred}, {sql: commit}})
+
+	return t.sparingPool(ctx, func() error {
+		return t.db.withTxConn(ctx, func(conn *pgx.Conn) error { return t.send(ctx, conn, before, statements[0], after...) })
+	})
+}
+
+// transact is [DB.transact] for a statement that names the table.
+func (t *userTable) transact(ctx context.Context, statements ...statement) error {
+	return t.whileLocked(ctx, func() error { return t.transactOnce(ctx, briefLockTimeout, statements...) })
+}
+
+// query implements [rowAccess].
+func (t *userTable) query(ctx context.Context, read statement) (run serverRun, err error) {
+	sendRead := func(conn *pgx.Conn, serverState statement) error {
+		defer rollBackIfOpen(ctx, conn)
+		return t.send(ctx, conn, []statement{serverState, t.beforeRead}, read)
+	}
+
+	err = t.sparingPool(ctx, func() (err error) {
+		run, err = t.db.queryBy(ctx, sendRead)
+		return err
+	})
+	return run, err
+}
+
+// beginRound implements [rowAccess].
+func (t *userTable) beginRound(ctx context.Context, conn *pgx.Conn, serverState, lock, read statement) error {
+	return t.send(ctx, conn, []statement{{sql: begin}, serverState, lock, t.beforeRead}, read)
+}
+
+// send runs the statement onTable between others, normally in one round trip. The last of before must set a lock timeout.
+// If conn has to prepare onTable, send first begins a transaction with that timeout, even if before begins none.
+func (t *userTable) send(ctx context.Context, conn *pgx.Conn, before []statement, onTable statement, after ...statement) error {
+	if conn.PgConn().CustomData()[onTable.sql] == nil && t.db.knowsTypes() {
+		if err := t.db.beginAndPrepare(ctx, conn, before[len(before)-1], onTable.sql); err != nil {
+			return err
+		}
+		if before[0].sql == begin {
+			before = before[1:]
+		}
+	}
+
+	err := t.db.sendKept(ctx, conn, slices.Concat(before, []statement{onTable}, after), len(before))
+	if err != nil && !isLockTimeout(err) && !mayBeBadRow(err) {
+		t.db.forgetStatement(ctx, conn, onTable.sql)
+	}
+	return err
+}
+
+// whileLocked repeats try while a lock blocks it, for about Config.LockTimeout.
+func (t *userTable) whileLocked(ctx context.Context, try func() error) error {
+	return poll(ctx, t.db.config.LockTimeout, func() (blocked bool, err error) {
+		err = try()
+		return isBlocked(err), err
+	})
+}
+
+// sparingPool runs call so that the statements on users' tables leave the application a connection of the pool.
+//
+// Lock timeouts keep freeing the slots. If none is free in time, their holders hang for another reason, such as a dead
+// connection. They must not stop the other keys, so call then runs without a slot.
+func (t *userTable) sparingPool(ctx context.Context, call func() error) error {
+	err := t.db.userTables.gate.Run(ctx, share.Current, silenceLimit, call)
+	if errors.Is(err, share.ErrBusy) {
+		return call()
+	}
+	return err
+}

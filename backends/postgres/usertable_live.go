@@ -1,0 +1,170 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/postgres/internal/columns"
+	"github.com/goferry/goferry/internal/stable/share"
+)
+
+// liveTable follows a user's table through its migrations, and decides whether a refusal is a row's fault or the table's.
+//
+// A statement fails if a column no longer has the type that it was made for. So it is enough to read the catalogs again
+// after a refusal. A new layout gets a new [userTable], because queued rows are encoded for the old one.
+type liveTable struct {
+	db    *DB
+	table Table // Its name has the schema.
+	row   reflect.Type
+
+	current atomic.Pointer[userTable]
+	reloads *share.Group[struct{}] // Concurrent refusals share a read that begins after all of them.
+}
+
+func openLiveTable(ctx context.Context, d *DB, table Table, row reflect.Type) (*liveTable, error) {
+	if d.closed.Load() {
+		return nil, ErrClosed
+	}
+
+	l := &liveTable{db: d, table: table, row: row}
+	if err := l.load(ctx); err != nil {
+		return nil, err
+	}
+	l.table.Name = l.current.Load().layout.Name()
+
+	l.reloads = share.New(share.Config[struct{}]{
+		Workers: 1,
+		Max:     d.config.MaxGroup,
+		Timeout: d.config.Timeout,
+		Run: func(ctx context.Context, callers []struct{}) []error {
+			return slices.Repeat([]error{l.load(ctx)}, len(callers))
+		},
+	})
+	return l, d.userTables.closeWithDB(l.reloads.Close)
+}
+
+// load reads and checks the table's layout, and replaces current if that has changed.
+func (l *liveTable) load(ctx context.Context) error {
+	var description string
+	scan := func(rows pgx.Rows) error { return rows.Scan(&description) }
+	if _, err := l.db.query(ctx, statement{columns.Describe, []any{l.table.Name}, scan}); err != nil {
+		return err
+	}
+
+	layout, err := columns.Match(description, l.table.Key, l.table.ID, l.row)
+	if err != nil {
+		return err
+	}
+	if old := l.current.Load(); old != nil && old.layout.Equal(layout) {
+		return nil
+	}
+
+	table, err := newUserTable(l.db, layout)
+	if err == nil {
+		l.current.Store(table)
+	}
+	return err
+}
+
+// use calls request with the current table. If that is refused because the table has changed, it calls request again.
+func (l *liveTable) use(ctx context.Context, request func(*userTable) error) error {
+	for {
+		table := l.current.Load()
+		err := request(table)
+		if !mayConcernTable(err) {
+			return err
+		}
+
+		pgErr, fromServer := errors.AsType[*pgconn.PgError](err)
+		if fromServer && isConstraintOfTable(pgErr) {
+			return l.judgeConstraint(ctx, table.layout, pgErr)
+		}
+
+		if flaw := l.reloads.Do(ctx, struct{}{}); flaw != nil {
+			return l.fault(flaw)
+		}
+
+		switch {
+		case l.current.Load() != table:
+			continue
+		case !fromServer:
+			return &backends.Error{Class: backends.ErrRefused, Err: err}
+		case blamesRow(pgErr, table.layout):
+			return badRow(pgErr)
+		}
+		return l.fault(pgErr)
+	}
+}
+
+// mayConcernTable reports whether nothing was written, for a reason that depends on the table's definition.
+func mayConcernTable(err error) bool {
+	if _, misfit := errors.AsType[*columns.ValueError](err); misfit {
+		return true
+	}
+
+	pgErr, fromServer := errors.AsType[*pgconn.PgError](err)
+	if !fromServer || !errors.Is(err, backends.ErrRefused) || isUnsent(err) {
+		return false
+	}
+	return mayBeBadRow(err) || hasSQLClass(pgErr, "42") // A missing object or privilege, or a changed type.
+}
+
+// mayBeBadRow reports whether the server has answered with an error that a single row can cause.
+func mayBeBadRow(err error) bool {
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && !isOutage(pgErr) && (hasSQLClass(pgErr, "22", "23", "54") || rejectsRow(pgErr))
+}
+
+// isConstraintOfTable reports whether a row has violated a named constraint of the table or its partition, as opposed to
+// one of a domain, or of a table that a trigger writes.
+func isConstraintOfTable(pgErr *pgconn.PgError) bool {
+	return hasSQLClass(pgErr, "23") && pgErr.ConstraintName != "" && pgErr.TableName != "" && pgErr.Where == ""
+}
+
+// judgeConstraint blames the row unless the constraint covers only columns on which a row has no influence. Examples are
+// the CHECK of a new column, and a serial key whose sequence is behind.
+func (l *liveTable) judgeConstraint(ctx context.Context, layout *columns.Layout, pgErr *pgconn.PgError) error {
+	var covered []string
+	scan := func(rows pgx.Rows) error { return rows.Scan(&covered) }
+	args := []any{pgErr.SchemaName, pgErr.TableName, pgErr.ConstraintName}
+
+	_, err := l.db.query(ctx, statement{columns.OfConstraint, args, scan})
+	if err == nil && slices.ContainsFunc(covered, layout.DependsOnRow) {
+		return badRow(pgErr)
+	}
+	return l.fault(pgErr)
+}
+
+// blamesRow judges an error other than that of a named constraint, on a table that has just passed its checks.
+func blamesRow(pgErr *pgconn.PgError, layout *columns.Layout) bool {
+	const notNullViolation, checkViolation = "23502", "23514"
+
+	switch {
+	case !mayBeBadRow(pgErr):
+		return false
+	case isRaised(pgErr):
+		return true
+	case pgErr.Code == checkViolation && pgErr.ConstraintName == "": // No partition takes the row.
+		return false
+	case pgErr.Code == notNullViolation && pgErr.ColumnName != "":
+		return layout.DependsOnRow(pgErr.ColumnName)
+	}
+	return true
+}
+
+func badRow(pgErr *pgconn.PgError) error {
+	return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", backends.ErrInvalid, redact(pgErr))}
+}
+
+// fault returns the transient error of a request that has written nothing, and for which no row is known to be at fault.
+func (l *liveTable) fault(cause error) error {
+	return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("table %s: %w", l.table.Name, redact(cause))}
+}

@@ -1,0 +1,49 @@
+package postgres_test
+
+import (
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/outbox"
+)
+
+var queryModes = []pgx.QueryExecMode{
+	pgx.QueryExecModeCacheStatement, pgx.QueryExecModeCacheDescribe, pgx.QueryExecModeDescribeExec,
+	pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol,
+}
+
+func inMode(mode pgx.QueryExecMode) func(*pgxpool.Config) {
+	return func(c *pgxpool.Config) { c.ConnConfig.DefaultQueryExecMode = mode }
+}
+
+// Each retry has another time, so the unique index alone would let it in.
+func TestTableBooksAnIDOnceAcrossPartitions(t *testing.T) {
+	t.Parallel()
+	for _, mode := range queryModes {
+		t.Run(mode.String(), func(t *testing.T) {
+			s := newStockTable(t, movementsByTime, inMode(mode))
+			s.book(writeThrough, "other", "kept")
+
+			for _, config := range []outbox.Config{{}, writeThrough, judgingConfigs["cache"], sharedKeys} {
+				s.book(config, "k", "a")
+				s.book(config, "k", "b")
+				assert.Value(movementsWith(config).Provide(s.store).Call(t.Context(), "k", []movement{movementOf("c"), movementOf("d")}))
+
+				retry := movementOf("b")
+				retry.At = retry.At.AddDate(-10, 0, 0)
+				result := assert.Value(s.submit(config, "k", retry)).Result
+				assert.Equal(t, result.Duplicate, true)
+				assert.Equal(t, result.Row.Number, 2)
+				assert.Equal(t, s.rows(), "a:1 b:2 c:3 d:4 kept:1")
+
+				record := assert.Value(s.engine.Read(t.Context(), "k"))
+				assert.Must(t, s.engine.Delete(t.Context(), "k", record.Fence))
+				assert.Equal(t, s.rows(), "kept:1")
+			}
+			assert.Equal(t, s.value("SELECT count(*) FROM SCHEMA.view_row"), "0")
+		})
+	}
+}

@@ -1,0 +1,142 @@
+package postgres
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/hint"
+)
+
+// This file has the requests in which a [tableEngine] commits a record together with its rows, which never become JSON.
+
+var _ interface {
+	hint.TypedEngine
+	hint.RowCommitter[backends.Fence, hint.TypedRow[struct{}]]
+	hint.UnreadCommitter[backends.Fence, hint.TypedRow[struct{}]]
+	hint.RoundEngine[backends.Fence, durable.StoredRecord, hint.TypedRow[struct{}]]
+} = (*tableEngine[struct{}])(nil)
+
+// RowType implements [hint.TypedEngine].
+func (*tableEngine[Row]) RowType() reflect.Type { return reflect.TypeFor[Row]() }
+
+// CommitWithRows implements [hint.RowCommitter].
+func (e *tableEngine[Row]) CommitWithRows(
+	ctx context.Context, key string, fence backends.Fence, body []byte, rows []hint.TypedRow[Row],
+) (backends.Fence, error) {
+	return e.commitTyped(ctx, key, fence, body, rows, func(table *userTable, op *throughOp) (backends.Fence, error) {
+		return e.records.commitThrough(ctx, table.rowTable, op)
+	})
+}
+
+// CommitUnread implements [hint.UnreadCommitter].
+func (e *tableEngine[Row]) CommitUnread(
+	ctx context.Context, key string, fence backends.Fence, body []byte, rows []hint.TypedRow[Row],
+) (backends.Fence, error) {
+	return e.commitTyped(ctx, key, fence, body, rows, func(table *userTable, op *throughOp) (backends.Fence, error) {
+		op.unread = true
+		return e.records.commitThrough(ctx, table.rowTable, op)
+	})
+}
+
+// commitTyped calls commit with the write in the form of its table.
+func (e *tableEngine[Row]) commitTyped(
+	ctx context.Context, key string, fence backends.Fence, body []byte, rows []hint.TypedRow[Row],
+	commit func(*userTable, *throughOp) (backends.Fence, error),
+) (next backends.Fence, err error) {
+	body, err = tagged(body)
+	if err != nil {
+		return 0, err
+	}
+
+	ids := make([]string, len(rows))
+	for i := range rows {
+		ids[i] = rows[i].ID
+	}
+
+	err = e.useFor(ctx, key, ids, func(table *userTable) (err error) {
+		converted := make([]durable.StoredRow, len(rows))
+		for i := range rows {
+			converted[i].ID = rows[i].ID
+			converted[i].Body, err = table.layout.Encode(reflect.ValueOf(&rows[i].Row).Elem())
+			if err != nil {
+				return err
+			}
+		}
+
+		next, err = commit(table, &throughOp{storeKey: storeKey{e.records.kind, key}, fence: int64(fence), body: body, rows: converted})
+		return err
+	})
+	return next, err
+}
+
+// JoinRound implements [hint.RoundEngine].
+func (e *tableEngine[Row]) JoinRound(
+	ctx context.Context, key string, ids []string, conflicted bool, wait time.Duration,
+) hint.Place[backends.Fence, durable.StoredRecord, hint.TypedRow[Row]] {
+	table := e.live.current.Load()
+	if table.layout.CheckNames(key, ids) != nil {
+		return nil
+	}
+	place := e.records.joinRound(ctx, table.rowTable, key, ids, conflicted, wait)
+	if place == nil {
+		return nil
+	}
+
+	typed := &typedPlace[Row]{engine: e, table: table, place: place}
+	if err := typed.decode(); err != nil {
+		place.Leave()
+		return nil
+	}
+	return typed
+}
+
+// typedPlace is a place in a round of table.
+type typedPlace[Row any] struct {
+	engine *tableEngine[Row]
+	table  *userTable
+	place  hint.Place[backends.Fence, durable.StoredRecord, durable.StoredRow]
+
+	record durable.StoredRecord
+	rows   []hint.TypedRow[Row]
+}
+
+// decode sets record and rows to what the round has read.
+func (p *typedPlace[Row]) decode() (err error) {
+	record, rows := p.place.Read()
+
+	p.rows = make([]hint.TypedRow[Row], len(rows))
+	for i, stored := range rows {
+		p.rows[i].ID = stored.ID
+		if err := p.table.layout.Decode(stored.Body, reflect.ValueOf(&p.rows[i].Row).Elem()); err != nil {
+			return err
+		}
+	}
+
+	p.record, err = untagged(record)
+	return err
+}
+
+// Read implements [hint.Place].
+func (p *typedPlace[Row]) Read() (durable.StoredRecord, []hint.TypedRow[Row]) {
+	return p.record, p.rows
+}
+
+// Leave implements [hint.Place].
+func (p *typedPlace[Row]) Leave() { p.place.Leave() }
+
+// CommitWithRows implements [hint.Place].
+func (p *typedPlace[Row]) CommitWithRows(
+	ctx context.Context, key string, fence backends.Fence, body []byte, rows []hint.TypedRow[Row],
+) (backends.Fence, error) {
+	return p.engine.commitTyped(ctx, key, fence, body, rows, func(table *userTable, op *throughOp) (backends.Fence, error) {
+		if table == p.table {
+			return p.place.CommitWithRows(ctx, key, fence, op.body, op.rows)
+		}
+
+		p.Leave() // The table has changed since the round began.
+		return p.engine.records.commitThrough(ctx, table.rowTable, op)
+	})
+}
