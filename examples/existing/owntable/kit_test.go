@@ -1,6 +1,7 @@
 package owntable
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"hash/crc32"
@@ -14,8 +15,12 @@ import (
 	"github.com/goferry/goferry/sim"
 )
 
-// testDatabase is the connection string of a database in which the tests may create schemas.
-var testDatabase = os.Getenv("TEST_DATABASE_URL")
+// testDatabase replaces TEST_DATABASE_URL, for a TestMain that starts its own server.
+var testDatabase string
+
+// databaseURL returns the connection string of a database in which the tests may create schemas.
+// Call it during a test, because the cache of go test does not notice a variable that was read earlier.
+func databaseURL() string { return cmp.Or(testDatabase, os.Getenv("TEST_DATABASE_URL")) }
 
 func TestKit(t *testing.T) { testKit(t, openUnshared) }
 
@@ -26,7 +31,7 @@ func openUnshared(t *testing.T, config *pgxpool.Config) outbox.Table[Line] {
 
 func testKit(t *testing.T, open func(*testing.T, *pgxpool.Config) outbox.Table[Line]) {
 	t.Parallel()
-	if testDatabase == "" {
+	if databaseURL() == "" {
 		t.Skip("needs TEST_DATABASE_URL")
 	}
 
@@ -45,7 +50,7 @@ func lineOf(id string) Line {
 // newSchema creates the tables in a schema that lasts as long as the test, and returns the way to connect to it.
 func newSchema(t *testing.T) *pgxpool.Config {
 	name := "test_" + rand.Text()
-	config := must(pgxpool.ParseConfig(testDatabase))
+	config := must(pgxpool.ParseConfig(databaseURL()))
 	config.ConnConfig.RuntimeParams["search_path"] = name
 
 	admin := must(pgxpool.NewWithConfig(t.Context(), config.Copy()))

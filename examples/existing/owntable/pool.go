@@ -66,16 +66,29 @@ func (t *Table) query(ctx context.Context, sql string, args, targets []any, onRo
 	}
 	defer conn.Release()
 
-	// This is sent once per connection. The cache of pgx would prepare the statement again after each of its errors.
-	if _, err := conn.Conn().Prepare(ctx, sql, sql); err != nil {
+	err = runPrepared(ctx, conn.Conn(), sql, args, targets, onRow)
+	if !mayHaveStaleTypes(err) {
 		return classify(err)
 	}
 
-	notes := conn.Conn().PgConn().CustomData()
+	if err := conn.Conn().Deallocate(ctx, sql); err != nil {
+		return classify(err)
+	}
+	return classify(runPrepared(ctx, conn.Conn(), sql, args, targets, onRow))
+}
+
+// runPrepared is one attempt of query.
+func runPrepared(ctx context.Context, conn *pgx.Conn, sql string, args, targets []any, onRow func()) error {
+	// This is sent once per connection. The cache of pgx would prepare the statement again after each of its errors.
+	if _, err := conn.Prepare(ctx, sql, sql); err != nil {
+		return err
+	}
+
+	notes := conn.PgConn().CustomData()
 	delete(notes, cancelledWait)
 
 	rows, _ := conn.Query(ctx, sql, args...) // ForEachRow returns the error.
-	_, err = pgx.ForEachRow(rows, targets, func() error {
+	_, err := pgx.ForEachRow(rows, targets, func() error {
 		if onRow != nil {
 			onRow()
 		}
@@ -84,14 +97,30 @@ func (t *Table) query(ctx context.Context, sql string, args, targets []any, onRo
 	if notes[cancelledWait] != nil {
 		return errCancelledWait
 	}
-	return classify(err)
+	return err
+}
+
+// mayHaveStaleTypes reports whether a statement has written nothing, and may succeed once it is prepared again. It keeps
+// the types of its parameters and results when a migration changes a column or a function.
+//
+// An old type that only rounds causes no error. So restart after widening a function's real or date parameter.
+func mayHaveStaleTypes(err error) bool {
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
+		return isEncodingError(err)
+	}
+
+	resultChanged := pgErr.Code == "0A000"
+	noMatchingFunction := pgErr.Code == "42883" // Or operator.
+	badValue := strings.HasPrefix(pgErr.Code, "22")
+	return pgErr.SeverityUnlocalized == "ERROR" && (resultChanged || noMatchingFunction || badValue)
 }
 
 // classify marks the errors after which the server has rolled back, and removes the values that its messages may quote.
 func classify(err error) error {
 	pgErr, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
-		return err
+		return classifyClientError(err)
 	}
 
 	redacted := errors.New(projected.Redact(pgErr.Error()))
@@ -103,4 +132,27 @@ func classify(err error) error {
 		return fmt.Errorf("%w: %w", backends.ErrInvalid, redacted) // A bad value, a constraint, or the RAISE of a trigger.
 	}
 	return fmt.Errorf("%w: %w", backends.ErrRefused, redacted)
+}
+
+// classifyClientError is classify for the errors of pgx itself, which quote the values that it cannot convert.
+func classifyClientError(err error) error {
+	if errors.As(err, new(pgx.ScanArgError)) {
+		return errors.New(projected.Redact(err.Error()))
+	}
+	if !isEncodingError(err) {
+		return err
+	}
+
+	redacted := projected.Redact(err.Error())
+
+	// This fails for every value, so the program is at fault and not an input.
+	if strings.HasSuffix(err.Error(), "cannot find encode plan") {
+		return fmt.Errorf("%w: %s: its Go type does not match the parameter", backends.ErrRefused, redacted)
+	}
+	return fmt.Errorf("%w: %s", backends.ErrInvalid, redacted)
+}
+
+// isEncodingError reports whether pgx has rejected an argument before sending the statement. That error has no type.
+func isEncodingError(err error) bool {
+	return err != nil && strings.HasPrefix(err.Error(), "failed to encode args")
 }

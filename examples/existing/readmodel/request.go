@@ -75,7 +75,7 @@ func (t *Table) send(ctx context.Context, batch *pgx.Batch) error {
 func classify(err error) error {
 	pgErr, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
-		return err
+		return classifyClientError(err)
 	}
 
 	redacted := errors.New(projected.Redact(pgErr.Error()))
@@ -85,6 +85,22 @@ func classify(err error) error {
 		return fmt.Errorf("%w: %w", backends.ErrInvalid, redacted)
 	}
 	return redacted
+}
+
+// classifyClientError is classify for the errors of pgx itself, which quote the values that it cannot convert.
+// An error of encoding has no type, so its text must do.
+func classifyClientError(err error) error {
+	text := err.Error()
+
+	switch {
+	case errors.As(err, new(pgx.ScanArgError)):
+		return errors.New(projected.Redact(text))
+	case strings.HasSuffix(text, "cannot find encode plan"): // This fails for every value, so no line is at fault.
+		return fmt.Errorf("%s: its Go type does not match the parameter", projected.Redact(text))
+	case strings.Contains(text, "unable to encode "):
+		return fmt.Errorf("%w: %s", backends.ErrInvalid, projected.Redact(text))
+	}
+	return err
 }
 
 // checkNames rejects an account or an ID that no line can have.
