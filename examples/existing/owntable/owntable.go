@@ -1,7 +1,11 @@
-// Package owntable is a ledger on package outbox whose records and rows are both PostgreSQL tables of your own.
+// Package owntable is the example of [outbox.Atomic]: a ledger whose records and rows are both tables of your own.
 // Most batches take one round trip.
 //
-// Copy it as goferry's examples/README.md says, and add schema.sql to your migrations. table.go has the six requests.
+// For typed rows on PostgreSQL, use [github.com/goferry/goferry/backends/postgres.OpenTable] instead, which checks your
+// table and gets fixes with each release. This example checks no schema. It relies on a unique index on exactly the
+// account and the ID, on columns that keep both unchanged, and on connections without PgBouncer.
+//
+// To adapt it, copy it as goferry's examples/README.md says, and add schema.sql to your migrations. table.go has the six requests.
 // shared.go lets accounts share a statement, and you can delete it together with kit_shared_test.go.
 //
 // The two tests of the kit check the copy while you change its columns. The others need goferry's own test servers, so
