@@ -80,12 +80,9 @@ func OpenTable[Row any](ctx context.Context, db *DB, kind string, table Table) (
 	rows := codec.JSON[Row]()
 	records := engine{db, kind}
 
-	live, err := openLiveTable(ctx, db, table, reflect.TypeFor[Row]())
-	if err == nil {
-		err = records.claimFor(ctx, live.current.Load().layout.Name())
+	live, err := openLiveTable(ctx, records, table, reflect.TypeFor[Row]())
+	if err != nil {
+		return nil, fmt.Errorf("postgres: open table %q: %w", table.Name, err)
 	}
-	if err == nil {
-		return &tableEngine[Row]{records: records, live: live, json: rows}, nil
-	}
-	return nil, fmt.Errorf("postgres: open table %q: %w", table.Name, err)
+	return &tableEngine[Row]{records: records, live: live, json: rows}, nil
 }

@@ -29,44 +29,51 @@ type liveTable struct {
 	reloads *share.Group[struct{}] // Concurrent refusals share a read that begins after all of them.
 }
 
-func openLiveTable(ctx context.Context, d *DB, table Table, row reflect.Type) (*liveTable, error) {
-	if d.closed.Load() {
-		return nil, ErrClosed
-	}
-
-	l := &liveTable{db: d, table: table, row: row}
-	if err := l.load(ctx); err != nil {
+// openLiveTable checks table, and gives it the kind of records. Only then does it start goroutines, so that a program may
+// retry it for as long as it likes.
+func openLiveTable(ctx context.Context, records engine, table Table, row reflect.Type) (*liveTable, error) {
+	if err := records.check(); err != nil {
 		return nil, err
 	}
-	l.table.Name = l.current.Load().layout.Name()
 
-	l.reloads = share.New(share.Config[struct{}]{
-		Workers: 1,
-		Max:     d.config.MaxGroup,
-		Timeout: d.config.Timeout,
-		Run: func(ctx context.Context, callers []struct{}) []error {
-			return slices.Repeat([]error{l.load(ctx)}, len(callers))
-		},
-	})
-	return l, d.userTables.closeWithDB(l.reloads.Close)
+	l := &liveTable{db: records.DB, table: table, row: row}
+	layout, err := l.readLayout(ctx)
+	if err != nil {
+		return nil, err
+	}
+	l.table.Name = layout.Name()
+
+	if err := records.claimFor(ctx, layout.Name()); err != nil {
+		return nil, err
+	}
+	if err := l.switchTo(layout); err != nil {
+		return nil, err
+	}
+
+	l.reloads = share.New(share.Config[struct{}]{Workers: 1, Max: l.db.config.MaxGroup, Timeout: l.db.config.Timeout, Run: l.reload})
+	return l, l.db.userTables.closeWithDB(l.reloads.Close)
 }
 
-// load reads and checks the table's layout, and replaces current if that has changed.
-func (l *liveTable) load(ctx context.Context) error {
+// readLayout fails unless the table passes all checks.
+func (l *liveTable) readLayout(ctx context.Context) (*columns.Layout, error) {
 	var description string
 	scan := func(rows pgx.Rows) error { return rows.Scan(&description) }
 	if _, err := l.db.query(ctx, statement{columns.Describe, []any{l.table.Name}, scan}); err != nil {
-		return err
+		return nil, err
 	}
+	return columns.Match(description, l.table.Key, l.table.ID, l.row)
+}
 
-	layout, err := columns.Match(description, l.table.Key, l.table.ID, l.row)
-	if err != nil {
-		return err
+// reload runs a batch of the group reloads.
+func (l *liveTable) reload(ctx context.Context, callers []struct{}) []error {
+	layout, err := l.readLayout(ctx)
+	if err == nil && !layout.Equal(l.current.Load().layout) {
+		err = l.switchTo(layout)
 	}
-	if old := l.current.Load(); old != nil && old.layout.Equal(layout) {
-		return nil
-	}
+	return slices.Repeat([]error{err}, len(callers))
+}
 
+func (l *liveTable) switchTo(layout *columns.Layout) error {
 	table, err := newUserTable(l.db, layout)
 	if err == nil {
 		l.current.Store(table)

@@ -1,11 +1,14 @@
 package postgres_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 )
@@ -45,5 +48,41 @@ func TestTableBooksAnIDOnceAcrossPartitions(t *testing.T) {
 			}
 			assert.Equal(t, s.value("SELECT count(*) FROM SCHEMA.view_row"), "0")
 		})
+	}
+}
+
+func TestTableSendsPagesAndExpiryToSQL(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements, nil)
+	s.book(writeThrough, "k", "a")
+
+	for _, store := range []*outbox.Store[movement]{s.store, outbox.OnEngine[movement](opaqueEngine{s.engine})} {
+		_, _, err := store.Page(t.Context(), "k", outbox.PageQuery{Size: 1})
+		assert.ErrorContains(t, err, "with SQL")
+		assert.ErrorContains(t, assert.Err(store.Rows(t.Context(), "k")), "with SQL")
+		assert.ErrorContains(t, assert.Err(store.Expire(t.Context(), func(string, outbox.Entry[movement]) bool { return true })), "with SQL")
+	}
+	assert.Equal(t, s.rows(), "a:1")
+
+	s.run("DELETE FROM SCHEMA.movement")
+	assert.Equal(t, s.book(writeThrough, "k", "a").Row.Number, 2)
+}
+
+func TestTableRefusesAStoreOfAnotherRowType(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements, nil)
+	assert.Contains(t, fmt.Sprint(assert.Recovered(func() { outbox.OnEngine[*movement](s.engine) })), "was opened for postgres_test.movement")
+}
+
+func TestTableDoesNotDenyADuplicateThatItCannotRead(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements+"INSERT INTO SCHEMA.movement VALUES ('k', 'odd', 0, 'infinity', 1)", nil)
+
+	for _, config := range []outbox.Config{{}, judgingConfigs["cache"], sharedKeys} {
+		_, err := s.submit(config, "k", movementOf("odd"))
+		assert.ErrorIs(t, err, backends.ErrUndecodable)
+		assert.ErrorContains(t, err, `"at"`)
+		assert.Equal(t, failure.IsNotWritten(err), false)
+		assert.Equal(t, s.book(config, "k", "a").Row.Number, 1)
 	}
 }
