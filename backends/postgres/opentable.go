@@ -35,7 +35,8 @@ type Table struct {
 //
 // Columns round as in any INSERT, and a duplicate gets what they have kept, so round in the step. A trigger must neither
 // skip a row nor change its key or ID. Page and expire the rows with your own SQL, because the Rows, Page and Expire of
-// outbox.Store fail. The ID of a deleted row is forgotten.
+// outbox.Store fail. The ID of a deleted row is forgotten. If a key's last batch has passed through the outbox, its record
+// keeps a copy of those rows until its next commit or its Delete.
 //
 // # Keys and IDs
 //

@@ -1,0 +1,48 @@
+package outbox_test
+
+import (
+	"context"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/outbox"
+)
+
+// refusingTypedEngine has one record, and refuses every write. A request of the two steps would panic.
+type refusingTypedEngine struct {
+	durable.Engine
+	state string
+	cause error
+}
+
+func (refusingTypedEngine) RowType() reflect.Type { return reflect.TypeFor[int]() }
+
+func (e refusingTypedEngine) ReadWithRows(context.Context, string, []string) (durable.StoredRecord, []durable.StoredRow, error) {
+	return durable.StoredRecord{Fence: 1, Body: []byte(`{"version":1,"state":"` + e.state + `"}`)}, nil, nil
+}
+
+func (e refusingTypedEngine) CommitWithRows(context.Context, string, backends.Fence, []byte, []hint.TypedRow[int]) (backends.Fence, error) {
+	return 0, &backends.Error{Class: backends.ErrRefused, Err: e.cause}
+}
+
+func TestATypedEngineBlamesNoInputForAFullRecord(t *testing.T) {
+	step := func(state, id string) (string, int, error) { return state + id, 1, nil }
+	write := outbox.New(func(id string) string { return id }, step, outbox.Config{WriteThrough: true})
+	full := strings.Repeat("x", 1000)
+
+	for engine, wantBad := range map[refusingTypedEngine]bool{
+		{state: full, cause: backends.ErrInvalid}:  true,
+		{state: full, cause: backends.ErrTooLarge}: false,
+		{state: "", cause: backends.ErrTooLarge}:   true,
+	} {
+		_, err := write.Provide(outbox.OnEngine[int](engine)).Call(t.Context(), "k", []string{"a"})
+		assert.ErrorIs(t, err, engine.cause)
+		assert.Equal(t, failure.IsBadInput(err), wantBad)
+	}
+}
