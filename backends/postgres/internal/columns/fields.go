@@ -12,24 +12,26 @@ func matchFields(row reflect.Type, columns []*column) error {
 	if row.Kind() != reflect.Struct {
 		return fmt.Errorf("the row is a %v, and must be a struct", row)
 	}
-	return matchStruct(row, nil, columns)
+	return matchStruct(row, nil, true, columns)
 }
 
 // matchStruct matches the fields of the row, or of the struct that is embedded at the index path.
-func matchStruct(typ reflect.Type, path []int, columns []*column) error {
+func matchStruct(typ reflect.Type, path []int, inJSON bool, columns []*column) error {
 	for field := range typ.Fields() {
 		index := slices.Concat(path, field.Index)
 		tag, _, _ := strings.Cut(field.Tag.Get("db"), ",")
-		embedded := field.Anonymous && field.Type.Kind() == reflect.Struct
+		fieldInJSON := inJSON && field.Tag.Get("json") != "-"
 
 		var err error
 		switch {
-		case !embedded && (!field.IsExported() || tag == "-"):
+		case field.Anonymous && field.Type.Kind() == reflect.Struct:
+			err = matchStruct(field.Type, index, fieldInJSON, columns)
+		case tag == "-" || !field.IsExported() && !field.Anonymous:
 			continue
-		case field.Tag.Get("json") == "-":
-			err = fmt.Errorf(`the field %s has the tag json:"-", so a waiting row would lose it: remove that, or add db:"-"`, field.Name)
-		case embedded:
-			err = matchStruct(field.Type, index, columns)
+		case !field.IsExported():
+			err = fmt.Errorf(`the embedded field %s is not a struct: give it an exported name, or the tag db:"-"`, field.Name)
+		case !fieldInJSON:
+			err = fmt.Errorf(`a tag json:"-" hides the field %s, so a waiting row would lose it: remove that, or add db:"-"`, field.Name)
 		default:
 			err = matchField(field, index, columnOf(field.Name, tag, columns))
 		}
@@ -46,11 +48,15 @@ func matchField(field reflect.StructField, index []int, c *column) error {
 		return fmt.Errorf("the field %s has no column: add one, or name it in the tag db", field.Name)
 	case c.field != nil:
 		return fmt.Errorf("the field %s is the second for the column %q: name another in the tag db", field.Name, c.Name)
-	case !c.fits(field.Type):
+	}
+
+	conversion, fits := c.conversionOf(field.Type)
+	if !fits {
 		return fmt.Errorf("the field %s is a %v, which pgx cannot convert to and from %s: change one of the types", field.Name, field.Type, c.Type)
 	}
 
 	c.field = index
+	c.conversion = conversion
 	return nil
 }
 

@@ -52,21 +52,20 @@ func Match(description, key, id string, row reflect.Type) (*Layout, error) {
 		}
 	}
 
-	at := slices.IndexFunc(t.UniqueIndexes, l.identifiesRows)
-	if at < 0 {
-		return nil, fmt.Errorf("it needs a valid unique index that is neither partial nor deferrable: CREATE UNIQUE INDEX ON %s (%s, %s); "+
-			"further columns may follow, if they are NOT NULL and have fields", t.Name, quoted(key), quoted(id))
+	if err := l.chooseIndex(&t); err != nil {
+		return nil, err
 	}
-	l.unique = t.UniqueIndexes[at]
 	return l, nil
 }
 
 func (t *table) check() error {
 	switch {
+	case t.DeniedSchema != "":
+		return fmt.Errorf("permission denied for its schema: GRANT USAGE ON SCHEMA %s TO %s", t.DeniedSchema, t.Role)
 	case !t.IsTable:
-		return errors.New("it is not a plain or partitioned table: name the table that holds the rows")
-	case !t.IsLogged:
-		return fmt.Errorf("it is unlogged or temporary, so a crash would forget its IDs: ALTER TABLE %s SET LOGGED", t.Name)
+		return errors.New("it is not a permanent table, plain or partitioned: name the table that holds the rows")
+	case t.Unlogged != "":
+		return fmt.Errorf("it or a partition is unlogged, so a crash would forget IDs: ALTER TABLE %s SET LOGGED", t.Unlogged)
 	case t.HasRules:
 		return errors.New("it has a rule for INSERT or UPDATE, with which PostgreSQL allows no ON CONFLICT: use a trigger instead")
 	case t.HasRowSecurity:
@@ -79,12 +78,19 @@ func (t *table) check() error {
 func (l *Layout) add(c *column, t *table) error {
 	isName := c == l.key || c == l.id
 	used := isName || c.field != nil
+	generated := c.IsComputed || c.IsAlwaysIdentity
 
 	switch {
 	case !used && c.NotNull && !c.HasDefault && !t.HasBeforeTrigger:
 		return fmt.Errorf("the column %q is NOT NULL: give it a field or a default", c.Name)
-	case used && (c.IsComputed || c.IsAlwaysIdentity):
-		return fmt.Errorf("the column %q is generated, so it can be neither a field nor the Key or the ID", c.Name)
+	case !used && c.DeniedSequence != "":
+		return fmt.Errorf("permission denied for the default of the column %q: GRANT USAGE ON SEQUENCE %s TO %s", c.Name, c.DeniedSequence, t.Role)
+	case isName && generated:
+		return fmt.Errorf("the column %q is generated, so it cannot be the Key or the ID: name another", c.Name)
+	case used && generated:
+		return fmt.Errorf(`the column %q is generated, so it cannot be written: give its field the tag db:"-"`, c.Name)
+	case used && c.DeniedSchema != "":
+		return fmt.Errorf("permission denied for the type of the column %q: GRANT USAGE ON SCHEMA %s TO %s", c.Name, c.DeniedSchema, t.Role)
 	case used && !c.IsGranted:
 		return fmt.Errorf("permission denied for the column %q: GRANT SELECT, INSERT ON %s TO %s", c.Name, t.Name, t.Role)
 	}
@@ -99,23 +105,6 @@ func (l *Layout) add(c *column, t *table) error {
 		l.written = append(l.written, c)
 	}
 	return nil
-}
-
-// identifiesRows reports whether a unique index finds an ID, and stops a second copy of the same row. It need not stop
-// another row with that ID, because the lookup and the record's fence do that.
-func (l *Layout) identifiesRows(index []indexColumn) bool {
-	if len(index) < 2 {
-		return false
-	}
-
-	for _, further := range index[2:] {
-		if c := named(l.written, further.Name); c == nil || !c.NotNull {
-			return false
-		}
-	}
-
-	first, second := index[0].Name, index[1].Name
-	return first == l.key.Name && second == l.id.Name || first == l.id.Name && second == l.key.Name
 }
 
 // named returns the column with this name, or nil.

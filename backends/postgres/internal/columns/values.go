@@ -1,10 +1,12 @@
 package columns
 
 import (
+	"bytes"
+	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
-	"sync"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -29,18 +31,25 @@ func (c *column) valueError(cause error, problem string) error {
 	return &ValueError{fmt.Errorf("%w: the column %q %s", cause, c.Name, problem)}
 }
 
-// typeMaps has values of *pgtype.Map, which is not safe for concurrent use.
-var typeMaps = sync.Pool{New: func() any { return pgtype.NewMap() }}
+// errMisfit stands for any failed conversion. The errors of pgx and of a user's type, and their panics, may quote the value.
+var errMisfit = errors.New("the value does not fit")
 
-// Encode returns the body of row for [Layout.Insert], or a [*ValueError]. The body is the literal of a text[].
+// recoverMisfit is to be deferred.
+func recoverMisfit(err *error) {
+	if recover() != nil {
+		*err = errMisfit
+	}
+}
+
+// Encode returns the body of the addressable value row for [Layout.Insert], or a [*ValueError]. The body is the literal of a
+// text[].
 func (l *Layout) Encode(row reflect.Value) ([]byte, error) {
-	types := typeMaps.Get().(*pgtype.Map)
-	defer typeMaps.Put(types)
+	v := converters.Get().(*converter)
+	defer converters.Put(v)
 
-	literal := append(make([]byte, 0, 128), '{')
-	scratch := make([]byte, 0, 64)
+	literal := append(v.literal[:0], '{')
 	for i, c := range l.written {
-		text, err := types.Encode(c.codecOID(types), pgtype.TextFormatCode, valueOf(row.FieldByIndex(c.field), c.NotNull), scratch)
+		text, err := v.encode(c.conversion, row.FieldByIndex(c.field))
 		if err != nil {
 			return nil, c.valueError(backends.ErrInvalid, "cannot hold the value of its field")
 		}
@@ -50,7 +59,7 @@ func (l *Layout) Encode(row reflect.Value) ([]byte, error) {
 		}
 		literal = appendElement(literal, text)
 	}
-	return append(literal, '}'), nil
+	return bytes.Clone(append(literal, '}')), nil
 }
 
 func appendElement(literal, text []byte) []byte {
@@ -68,64 +77,84 @@ func appendElement(literal, text []byte) []byte {
 	return append(literal, '"')
 }
 
+// encode returns the text of field, which is valid until the next call, or nil for NULL.
+func (v *converter) encode(c conversion, field reflect.Value) (text []byte, err error) {
+	defer recoverMisfit(&err)
+
+	if field.Type() == reflect.TypeFor[string]() { // This only saves pgx's lookup and an allocation.
+		return append(v.text[:0], field.String()...), nil
+	}
+
+	value, err := c.valueOf(field)
+	if err == nil && c.carrier != nil {
+		value, err = v.inCarrier(c, value)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return v.types.Encode(c.oid, pgtype.TextFormatCode, value, v.text[:0])
+}
+
 // valueOf returns what pgx is to encode for field.
-func valueOf(field reflect.Value, notNull bool) any {
-	value := field.Interface()
-	raw, _ := value.(json.RawMessage)
+func (c conversion) valueOf(field reflect.Value) (any, error) {
+	// The JSON of a waiting row does not tell these two apart, so neither does the column.
+	isRawNull := field.Type() == reflect.TypeFor[json.RawMessage]() && (field.IsNil() || string(field.Bytes()) == "null")
 
 	switch {
-	case !notNull && string(raw) == "null": // That is what the JSON of a waiting row makes of nil.
-		return nil
-	case notNull && field.Kind() == reflect.Slice && field.IsNil():
-		return reflect.MakeSlice(field.Type(), 0, 0).Interface()
-	case notNull && field.Kind() == reflect.Map && field.IsNil():
-		return reflect.MakeMap(field.Type()).Interface()
+	case isRawNull && c.notNull:
+		return json.RawMessage("null"), nil
+	case isRawNull:
+		return nil, nil
+	case c.dimensions > 0:
+		return c.flatten(field)
+	case c.notNull && field.Kind() == reflect.Slice && field.IsNil():
+		field = reflect.New(field.Type()).Elem()
+		field.Set(reflect.MakeSlice(field.Type(), 0, 0))
+	case c.notNull && field.Kind() == reflect.Map && field.IsNil():
+		field = reflect.New(field.Type()).Elem()
+		field.Set(reflect.MakeMap(field.Type()))
 	}
-	return value
+
+	if c.byPointer {
+		field = field.Addr()
+	}
+	return field.Interface(), nil
 }
 
 // Decode fills the zero value row from a body that [Layout.Select] has returned, or returns a [*ValueError]. The body is
 // the literal of a record.
 func (l *Layout) Decode(body []byte, row reflect.Value) error {
-	types := typeMaps.Get().(*pgtype.Map)
-	defer typeMaps.Put(types)
+	v := converters.Get().(*converter)
+	defer converters.Put(v)
 
-	texts := pgtype.NewCompositeTextScanner(types, body)
+	texts := pgtype.NewCompositeTextScanner(v.types, body)
 	for _, c := range l.read {
-		if !texts.Next() || texts.Bytes() == nil {
-			continue
-		}
+		field := row.FieldByIndex(c.field)
+		found := texts.Next()
 
-		target := row.FieldByIndex(c.field).Addr().Interface()
-		if err := types.Scan(c.codecOID(types), pgtype.TextFormatCode, texts.Bytes(), target); err != nil {
+		switch {
+		case found && texts.Bytes() == nil:
+			v.decodeNull(c.conversion, field)
+		case !found || v.decode(c.conversion, texts.Bytes(), field) != nil:
 			return c.valueError(backends.ErrUndecodable, "has a value that its field cannot hold")
 		}
 	}
 	return nil
 }
 
-// codecOID takes a type that pgx does not know, such as an enum, for text.
-func (c *column) codecOID(types *pgtype.Map) uint32 {
-	switch _, known := types.TypeForOID(c.OID); {
-	case known:
-		return c.OID
-	case c.IsArray:
-		return pgtype.TextArrayOID
+// decodeNull leaves field zero, unless it is a Scanner that has another value for NULL.
+func (v *converter) decodeNull(c conversion, field reflect.Value) {
+	_, scans := field.Addr().Interface().(sql.Scanner)
+	if scans && v.decode(c, nil, field) != nil {
+		field.SetZero()
 	}
-	return pgtype.TextOID
 }
 
-// fits reports whether the zero value of a field can be written to c, and read again.
-func (c *column) fits(field reflect.Type) bool {
-	if field.Kind() == reflect.Pointer {
-		field = field.Elem()
-	}
-	if field.Kind() == reflect.String { // It can hold the text of any type, but "" may not be one.
-		return true
-	}
+func (v *converter) decode(c conversion, text []byte, field reflect.Value) (err error) {
+	defer recoverMisfit(&err)
 
-	types := pgtype.NewMap()
-	zero := reflect.New(field)
-	text, err := types.Encode(c.codecOID(types), pgtype.TextFormatCode, valueOf(zero.Elem(), true), []byte{})
-	return err == nil && (len(text) == 0 || types.Scan(c.codecOID(types), pgtype.TextFormatCode, text, zero.Interface()) == nil)
+	if c.carrier != nil {
+		return v.decodeByCarrier(c, text, field)
+	}
+	return v.types.Scan(c.oid, pgtype.TextFormatCode, text, field.Addr().Interface())
 }

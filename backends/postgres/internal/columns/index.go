@@ -1,0 +1,80 @@
+package columns
+
+import (
+	"fmt"
+	"slices"
+)
+
+// chooseIndex sets l.unique, once l has all its columns.
+func (l *Layout) chooseIndex(t *table) error {
+	at := slices.IndexFunc(t.UniqueIndexes, l.identifiesRows)
+	if at < 0 {
+		return l.missingIndex(t)
+	}
+	l.unique = t.UniqueIndexes[at].Columns
+
+	// ON CONFLICT uses every unique index with these columns.
+	for _, index := range t.UniqueIndexes {
+		switch {
+		case !slices.Equal(sortedNames(index.Columns), sortedNames(l.unique)):
+			continue
+		case index.Deferrable != "":
+			return fmt.Errorf("a deferrable constraint repeats its unique index, with which PostgreSQL allows no ON CONFLICT: "+
+				"ALTER TABLE %s DROP CONSTRAINT %s", t.Name, index.Deferrable)
+		case !index.IsDeterministic:
+			return fmt.Errorf("the collation of a unique index can take two rows for one: DROP INDEX %s", index.Name)
+		}
+	}
+	return nil
+}
+
+// identifiesRows reports whether a unique index finds an ID, and stops a second copy of the same row. It need not stop
+// another row with that ID, because the lookup and the record's fence do that.
+func (l *Layout) identifiesRows(index uniqueIndex) bool {
+	if len(index.Columns) < 2 || index.Deferrable != "" {
+		return false
+	}
+
+	for _, further := range index.Columns[2:] {
+		if !l.mayFollowNames(further.Name) {
+			return false
+		}
+	}
+
+	first, second := index.Columns[0], index.Columns[1]
+	hasNames := first.Name == l.key.Name && second.Name == l.id.Name || first.Name == l.id.Name && second.Name == l.key.Name
+	return hasNames && first.HasColumnsOrder && second.HasColumnsOrder
+}
+
+// mayFollowNames reports whether a unique index finds two copies of a row equal in this column.
+func (l *Layout) mayFollowNames(column string) bool {
+	c := named(l.written, column)
+	return c != nil && c.NotNull
+}
+
+// missingIndex returns the error that says which index to create.
+func (l *Layout) missingIndex(t *table) error {
+	names := []string{l.key.Name, l.id.Name}
+	for _, name := range t.PartitionedBy {
+		if slices.Contains(names, name) {
+			continue
+		}
+		if !l.mayFollowNames(name) {
+			return fmt.Errorf("it is partitioned by the column %q, which its unique index must therefore have: "+
+				"make that column NOT NULL, and give it a field", name)
+		}
+		names = append(names, name)
+	}
+
+	return fmt.Errorf("it needs a valid unique index that is neither partial nor deferrable, and in which only NOT NULL columns "+
+		"with fields follow the Key and the ID: CREATE UNIQUE INDEX ON %s (%s)", t.Name, list(names, quoted))
+}
+
+func sortedNames(columns []indexColumn) []string {
+	names := make([]string, len(columns))
+	for i, c := range columns {
+		names[i] = c.Name
+	}
+	slices.Sort(names)
+	return names
+}
