@@ -169,6 +169,11 @@ func (s *session) audit(ctx context.Context, views []View, rebuild bool) error {
 		if !slices.Contains(kinds, v.kind) {
 			continue
 		}
+		table := userTableOf(s.Store.Kind(v.kind))
+		if v.name == "" && table != "" {
+			failed = errors.Join(failed, errors.New(table.describe(v.kind)))
+			continue
+		}
 		sum, err := v.audit(ctx, s.Store.Kind(v.kind), how{
 			keys: s.args, rebuild: rebuild, orphans: s.Bool("remove-orphans"), rate: s.Int("rate"), meter: meter,
 			found: func(f findingJSON) { out.add(s.Int("limit"), v, f) },

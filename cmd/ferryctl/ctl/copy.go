@@ -59,6 +59,9 @@ func copyStore(ctx context.Context, from *session) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := checkNoUserTables("source", from.Store, kinds); err != nil {
+		return err
+	}
 	if err := checkRemade(ctx, from); err != nil {
 		return err
 	}
@@ -79,6 +82,9 @@ func copyStore(ctx context.Context, from *session) (err error) {
 			others = withTimers(kinds, others)
 		}
 		kinds = slices.Compact(slices.Sorted(slices.Values(append(kinds, others...))))
+	}
+	if err := checkNoUserTables("target", to, kinds); err != nil {
+		return err
 	}
 	return copyKinds(ctx, from, to, kinds)
 }

@@ -52,6 +52,12 @@
 // The commands delete, trim, drop, discard, reject and timers need logs, and so do -remake and the -view of retry and
 // unpark. On records they say what to use instead.
 //
+// # Tables of postgres.OpenTable
+//
+// ferryctl reads the records of such a kind, but not its table. The JSON of status, pending, keys, inspect and show has the
+// table's name in "rowsInTable". That of show then has no "table", and the "rows" of inspect are null. The commands copy,
+// verify and rebuild refuse the kind.
+//
 // # Retention
 //
 // The second table of status is the list "retention" in JSON. These are its fields, with their columns:

@@ -41,9 +41,11 @@ type recordJSON struct {
 	Pending   bool   `json:"pending"`
 	BodyBytes int    `json:"bodyBytes"`
 	ViewBytes int    `json:"viewBytes"`
-	Rows      int    `json:"rows"`
+	Rows      *int   `json:"rows"` // nil if they are in a user's table.
 	Parked    bool   `json:"parked"`
 	refusalJSON
+
+	RowsInTable userTable `json:"rowsInTable,omitempty"`
 }
 
 type logJSON struct {
@@ -100,7 +102,7 @@ func inspect(ctx context.Context, s *session) error {
 func (out *inspectJSON) text(w io.Writer) {
 	for _, r := range out.Records {
 		fmt.Fprintf(w, "%s: a record of %d bytes, fence %d\n", r.Kind, r.BodyBytes, r.Fence)
-		fmt.Fprintf(w, "  its view is %s: %d bytes, %d rows\n", orLate(r.Pending), r.ViewBytes, r.Rows)
+		fmt.Fprintf(w, "  its view is %s: %s\n", orLate(r.Pending), r.viewSize())
 		if r.Pending {
 			fmt.Fprintf(w, "  %s\n", orParked(r.Parked, r.refusalJSON))
 		}
@@ -122,6 +124,13 @@ func (out *inspectJSON) text(w io.Writer) {
 	}
 }
 
+func (r recordJSON) viewSize() string {
+	if r.Rows == nil {
+		return r.RowsInTable.describe(r.Kind)
+	}
+	return fmt.Sprintf("%d bytes, %d rows", r.ViewBytes, *r.Rows)
+}
+
 func orParked(parked bool, why refusalJSON) string {
 	if parked {
 		return "parked, " + why.String()
@@ -137,7 +146,7 @@ func orLate(pending bool) string {
 }
 
 func (out *inspectJSON) addRecord(ctx context.Context, kind string, e durable.Engine) error {
-	held, err := e.Read(ctx, out.Key)
+	held, err := readAnyRecord(ctx, e, out.Key)
 	if err != nil || held.Fence == 0 {
 		return err
 	}
@@ -145,15 +154,22 @@ func (out *inspectJSON) addRecord(ctx context.Context, kind string, e durable.En
 	if err != nil {
 		return err
 	}
-	rows, err := countRows(ctx, e, out.Key)
 	record := recordJSON{
-		Kind: kind, Fence: uint64(held.Fence), Pending: held.Behind, BodyBytes: len(held.Body), ViewBytes: len(view), Rows: rows, Parked: held.Parked,
+		Kind: kind, Fence: uint64(held.Fence), Pending: held.Behind, BodyBytes: len(held.Body), ViewBytes: len(view), Parked: held.Parked,
+		RowsInTable: userTableOf(e),
+	}
+	if record.RowsInTable == "" {
+		rows, err := countRows(ctx, e, out.Key)
+		if err != nil {
+			return err
+		}
+		record.Rows = &rows
 	}
 	if why := held.Refused(); why != nil {
 		record.refusalJSON = refusal(*why)
 	}
 	out.Records = append(out.Records, record)
-	return err
+	return nil
 }
 
 func (out *inspectJSON) addLog(ctx context.Context, kind string, e durable.LogCopier, limit int64) error {

@@ -49,6 +49,7 @@ type keyJSON struct {
 	Stall *stallJSON `json:"stall,omitempty"`
 
 	parked bool // The record, or any entry, is parked.
+	stray  bool // See isStray. Cause says so, and no attempts were counted.
 }
 
 // stallJSON is why a view cannot advance its checkpoint.
@@ -137,6 +138,9 @@ func (out *keysJSON) text(w io.Writer) {
 	fmt.Fprintln(w, "KIND\tVIEW\tKEY\tLACKS\tWHY")
 	for _, k := range out.Keys {
 		why := k.refusalJSON.String()
+		if k.stray {
+			why = k.Cause
+		}
 		if k.Stall != nil {
 			why = k.Stall.String()
 		}
@@ -183,7 +187,12 @@ func (v view) list(ctx context.Context, parked bool, from string) (keys []string
 func (v view) look(ctx context.Context, key string, parked bool) (keyJSON, error) {
 	k := keyJSON{view: v, Key: key}
 	if v.logs == nil {
-		held, err := v.engine.Read(ctx, key)
+		held, err := readAnyRecord(ctx, v.engine, key)
+		if isStray(v.engine, err) { // It must not hide the other keys.
+			k.Cause = err.Error()
+			k.stray = true
+			return k, nil
+		}
 		if why := held.Refused(); why != nil {
 			k.refusalJSON, k.parked = refusal(*why), why.Parked
 		}

@@ -29,6 +29,8 @@ type pageJSON struct {
 	Kind string   `json:"kind"`
 	Keys []string `json:"keys"`
 	More bool     `json:"more"` // There are others, beyond -limit.
+
+	RowsInTable userTable `json:"rowsInTable,omitempty"`
 }
 
 func listServiceKeys(ctx context.Context, s *session) error {
@@ -50,11 +52,15 @@ func listServiceKeys(ctx context.Context, s *session) error {
 	}
 
 	out := pageJSON{Kind: kind, Keys: keys[:min(len(keys), limit)], More: len(keys) > limit}
+	out.RowsInTable = userTableOf(s.Store.Kind(kind))
 
 	err = s.print(out, out.text)
 
 	if out.More && !s.Bool("json") { // Not on the standard output, which a script reads as keys.
 		fmt.Fprintln(s.Root().ErrWriter, "and more: pass the last key as -after with -quoted, or -limit 0 for all")
+	}
+	if !s.Bool("json") {
+		out.RowsInTable.printNote(s.Root().ErrWriter, kind)
 	}
 
 	return err

@@ -17,7 +17,10 @@ import (
 type recordKeys struct{ engine durable.Engine }
 
 func (r recordKeys) has(ctx context.Context, key string) (bool, error) {
-	record, err := r.engine.Read(ctx, key)
+	record, err := readAnyRecord(ctx, r.engine, key)
+	if isStray(r.engine, err) {
+		return true, nil
+	}
 	return record.Fence != 0, err
 }
 

@@ -31,7 +31,7 @@ func (s *session) kindsWithRecord(ctx context.Context, key string) ([]string, er
 
 	var found []string
 	for _, kind := range kinds {
-		record, err := s.Store.Kind(kind).Read(ctx, key)
+		record, err := readAnyRecord(ctx, s.Store.Kind(kind), key)
 		if err != nil {
 			return nil, err
 		}

@@ -27,6 +27,8 @@ type showRecordJSON struct {
 	Body  *payloadJSON `json:"body,omitempty"`
 	View  *payloadJSON `json:"view,omitempty"`
 	Table rowsJSON     `json:"table,omitzero"`
+
+	RowsInTable userTable `json:"rowsInTable,omitempty"`
 }
 
 type rowsJSON struct {
@@ -87,7 +89,7 @@ func showRecord(ctx context.Context, s *session) error {
 func (s *session) readRecord(ctx context.Context, kind string) (*showRecordJSON, error) {
 	engine, key, limit := s.Store.Kind(kind), s.args[0], s.Int("limit")
 
-	record, err := engine.Read(ctx, key)
+	record, err := readAnyRecord(ctx, engine, key)
 	if err != nil {
 		return nil, err
 	}
@@ -98,12 +100,15 @@ func (s *session) readRecord(ctx context.Context, kind string) (*showRecordJSON,
 	if err != nil {
 		return nil, err
 	}
-	rows, err := readLatestRows(ctx, engine, key, limit)
-	if err != nil {
-		return nil, err
+
+	out := &showRecordJSON{Kind: kind, Pending: record.Behind, Parked: record.Parked, RowsInTable: userTableOf(engine)}
+	if out.RowsInTable == "" {
+		out.Table, err = readLatestRows(ctx, engine, key, limit)
+		if err != nil {
+			return nil, err
+		}
 	}
 
-	out := &showRecordJSON{Kind: kind, Pending: record.Behind, Parked: record.Parked, Table: rows}
 	out.setBody(record.Body, limit)
 	if len(view) > 0 {
 		out.View = payloadOf(view)
@@ -162,6 +167,7 @@ func (out *showRecordJSON) text(w io.Writer) {
 		status = "pending"
 	}
 	fmt.Fprintf(w, "%s: a record that is %s\n", out.Kind, status)
+	out.RowsInTable.printNote(w, out.Kind)
 
 	if out.Body != nil {
 		fmt.Fprintln(w, "body", out.Body)

@@ -28,6 +28,8 @@ type view struct {
 	Kind string `json:"kind"`
 	View string `json:"view"`
 
+	RowsInTable userTable `json:"rowsInTable,omitempty"`
+
 	engine durable.Engine
 	logs   durable.LogCopier // nil for the view of records.
 	lag    func(context.Context) (backends.Lag, error)
@@ -59,7 +61,7 @@ func (s *session) viewsOf(ctx context.Context, list func(context.Context) ([]str
 			return nil, err
 		}
 		if len(records) > 0 {
-			all = append(all, view{Kind: kind, engine: e, lag: e.Lag})
+			all = append(all, view{Kind: kind, RowsInTable: userTableOf(e), engine: e, lag: e.Lag})
 		}
 		logs, ok := e.(durable.LogCopier)
 		if !ok {
@@ -71,7 +73,7 @@ func (s *session) viewsOf(ctx context.Context, list func(context.Context) ([]str
 		}
 		for _, name := range names {
 			lag := func(ctx context.Context) (backends.Lag, error) { return stuck.Lag(ctx, logs, name) }
-			all = append(all, view{kind, name, e, logs, lag})
+			all = append(all, view{Kind: kind, View: name, engine: e, logs: logs, lag: lag})
 		}
 	}
 	return all, err
@@ -149,6 +151,9 @@ func status(ctx context.Context, s *session) error {
 		fmt.Fprintln(w, "KIND\tVIEW\tPENDING\tOLDEST\tPARKED\tBACKLOG")
 		for _, v := range out.Views {
 			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%d\t%s\n", v.Kind, v.label(), v.Pending, v.oldest(), v.Parked, v.backlog())
+		}
+		for _, v := range out.Views {
+			v.RowsInTable.printNote(w, v.Kind)
 		}
 		printRetentions(w, out.Retention)
 	})

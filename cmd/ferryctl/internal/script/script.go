@@ -31,6 +31,8 @@ import (
 //	expire ADDRESS expires the oldest row of each of their keys, and books it again for one: see expireOutboxes
 //	bodies ADDRESS stores records of other pipelines: see oddBodies
 //	crowd ADDRESS  stores records with oddKeys, and more than a page of others
+//	stock ADDRESS  runs an outbox on a table of postgres.OpenTable: see runStock
+//	bundle ADDRESS runs that outbox on bundled rows
 //	funds ADDRESS  prints the balance of that key as each version reads it
 func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 	command := func(do func(context.Context, *stores.Store) error) func(*testscript.TestScript, bool, []string) {
@@ -50,6 +52,10 @@ func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 			"seed": command(Seed), "serve": command(serve), "stall": command(stall), "reset": command(reset),
 			"bank": command(stickTransfer), "routed": command(stickRoute), "odd": command(seedOddKeys), "retain": command(runRetention),
 			"pay": command(runOutboxes), "expire": command(expireOutboxes), "bodies": command(seedOddBodies), "crowd": command(seedCrowd),
+			"bundle": command(runBundledStock),
+			"stock": func(ts *testscript.TestScript, not bool, args []string) {
+				command(func(ctx context.Context, s *stores.Store) error { return runStock(ctx, s, args[0]) })(ts, not, args)
+			},
 			"funds": func(ts *testscript.TestScript, not bool, args []string) {
 				command(func(ctx context.Context, s *stores.Store) error { return printFunds(ctx, s, ts.Stdout()) })(ts, not, args)
 			},

@@ -22,8 +22,11 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"ferryctl": func() { ctl.Main() }})
+	testscript.Main(m, map[string]func(){"ferryctl": func() { ctl.Main() }, "stockctl": stockctl})
 }
+
+// stockctl has a view of the kind "stock", which it must never open.
+func stockctl() { ctl.Main(ctl.Records[string, string]("stock", nil)) }
 
 const scripts = "../../ctl/testdata/"
 
@@ -62,6 +65,7 @@ func TestScripts(t *testing.T) {
 		{"pipelines on etcd", scripts + "pipelines", etcd, sqlite},
 		{"logs to postgres", scripts + "logs", sqlite, postgres},
 		{"logs to etcd", "testdata/refused", postgres, etcd},
+		{"a table of the user", "testdata/usertable", postgres, postgres},
 		{"logs from postgres", scripts + "logs", postgres, sqlite},
 	}
 	for _, test := range tests {
