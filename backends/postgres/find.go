@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -35,7 +36,11 @@ func (e engine) ReadWithRows(ctx context.Context, key string, ids []string) (dur
 		return durable.StoredRecord{}, nil, err
 	}
 
-	return e.readRows(ctx, e.bundled, &recordRead{storeKey: storeKey{e.kind, key}, ids: ids})
+	record, rows, err := e.readRows(ctx, e.bundled, &recordRead{storeKey: storeKey{e.kind, key}, ids: ids})
+	if err := cmp.Or(err, checkNotTagged(record)); err != nil {
+		return durable.StoredRecord{}, nil, err
+	}
+	return record, rows, nil
 }
 
 // readRows runs a read that has IDs. It rejects those that no row can have.

@@ -57,6 +57,9 @@ func (e engine) KeysWithRow(ctx context.Context, byKey map[string]string) ([]str
 
 // queryKeys is [queryRows] for a statement that takes the kind, many keys and one more argument.
 func queryKeys[T any](ctx context.Context, e engine, columns func(*T) []any, sql string, keys []string, arg any) ([]T, error) {
+	if err := e.checkBundled(); err != nil {
+		return nil, err
+	}
 	if err := e.check(keys...); err != nil {
 		return nil, classify(ctx, err)
 	}

@@ -1,13 +1,10 @@
 package postgres
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/jackc/pgx/v5"
@@ -29,70 +26,33 @@ type claim struct {
 	Table string `json:"table"`
 }
 
-const (
-	tagField = "rowsInTable"
-	// tagPrefix takes the place of the opening brace of a body.
-	tagPrefix = `{"` + tagField + `":true,`
-
-	movingRows = "see docs/rows.md#moving-rows-to-a-typed-table"
-)
-
-var (
-	errNoOutbox = failure.New("postgres: the engine of OpenTable stores only the records of an outbox")
-	errUntagged = fmt.Errorf("%w: a program has written the key without OpenTable, so its rows are not in the table: %s",
-		backends.ErrUndecodable, movingRows)
-)
-
-// tagged returns the stored form of an outbox's body.
-func tagged(body []byte) ([]byte, error) {
-	if !bytes.HasPrefix(body, []byte(`{"`)) {
-		return nil, &backends.Error{Class: backends.ErrRefused, Err: errNoOutbox}
-	}
-	return slices.Concat([]byte(tagPrefix), body[1:]), nil
-}
-
-// untagged returns record with the body that its outbox has written.
-func untagged(record durable.StoredRecord) (durable.StoredRecord, error) {
-	if record.Fence == 0 {
-		return record, nil
-	}
-	if rest, ok := bytes.CutPrefix(record.Body, []byte(tagPrefix)); ok {
-		record.Body = slices.Concat([]byte("{"), rest)
-		return record, nil
-	}
-
-	// An edit with the functions of jsonb reorders the fields.
-	var fields map[string]json.RawMessage
-	if json.Unmarshal(record.Body, &fields) != nil {
-		return record, nil // The outbox reports the damage.
-	}
-	if fields[tagField] == nil {
-		return durable.StoredRecord{}, &backends.Error{Class: backends.ErrRefused, Err: errUntagged}
-	}
-
-	delete(fields, tagField)
-	record.Body, _ = json.Marshal(fields) // They were decoded from JSON.
-	return record, nil
-}
-
 // tableKinds has the claims that a DB has seen.
 type tableKinds struct {
 	tables sync.Map // The name of a table, by its kind.
 }
 
+// load reads the claims, unless the role is only for logs.
 func (k *tableKinds) load(ctx context.Context, pool *pgxpool.Pool, schema string) error {
+	allowed, err := maySelect(ctx, pool, quoted(schema)+".record", "kind", "key", "body")
+	if err != nil || !allowed {
+		return err
+	}
+
 	var kind string
 	var body []byte
 	rows, _ := pool.Query(ctx, "SELECT key, body FROM "+quoted(schema)+".record WHERE kind = ''")
-	_, err := pgx.ForEachRow(rows, []any{&kind, &body}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&kind, &body}, func() error {
 		k.tables.Store(kind, tableOfClaim(body))
 		return nil
 	})
-
-	if hasSQLState(err, "42501") { // The role may only use logs.
-		return nil
-	}
 	return err
+}
+
+// maySelect reports whether the role may read these columns. Just trying would put an error into the server's log.
+func maySelect(ctx context.Context, db Tx, table string, columns ...string) (allowed bool, err error) {
+	const sql = `SELECT bool_and(has_column_privilege($1::text, name, 'SELECT')) FROM unnest($2::text[]) AS name`
+	err = db.QueryRow(ctx, sql, table, columns).Scan(&allowed)
+	return allowed, err
 }
 
 // tableOfClaim returns a name that is only for messages, so a damaged claim still counts.
@@ -127,7 +87,7 @@ func (e engine) checkBundled() error {
 		return nil
 	}
 
-	text := fmt.Sprintf("postgres: the kind %s has its rows in the table %s: open it with OpenTable", e.kind, table)
+	text := fmt.Sprintf("postgres: the kind %s has its rows in the table %q: open it with OpenTable", e.kind, table)
 	return &backends.Error{Class: backends.ErrRefused, Err: failure.New(text)}
 }
 
@@ -151,60 +111,5 @@ func (e engine) claimFor(ctx context.Context, table string) error {
 	}
 
 	e.tableKinds.tables.Store(e.kind, table)
-	return nil
-}
-
-const (
-	// Arguments: kind. It returns whether the kind has bundled rows, and whether its first record is not an outbox's.
-	surveyKind = `
-SELECT EXISTS (SELECT FROM SCHEMA.view_row WHERE kind = $1::text), coalesce((
-	SELECT view IS NOT NULL OR substr(body, 1, 2) <> '{"' OR position('"version":' IN body) = 0 OR position('"state":' IN body) = 0
-	FROM SCHEMA.record WHERE kind = $1::text ORDER BY key LIMIT 1
-), false)`
-
-	// Arguments: kind, keys. The new fence keeps an old process from overwriting the tag from its cache.
-	tagRecords = `
-UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), body = '` + tagPrefix + `'::bytea || substr(body, 2)
-FROM unnest($2::text[]) WITH ORDINALITY AS op (key), LATERAL (SELECT $1::text, op.key OFFSET 0) AS asked (kind, key)
-WHERE record.kind = ANY (ARRAY[asked.kind]) AND record.key = asked.key
-	AND substr(body, 1, 2) = '{"' AND position('` + tagPrefix + `' IN body) <> 1`
-)
-
-// takeOverRecords tags the records of an outbox whose rows have been moved to the table.
-func (e engine) takeOverRecords(ctx context.Context) error {
-	if err := e.checkMoved(ctx); err != nil {
-		return err
-	}
-
-	sql := placeholdersOf(e.config.Schema).Replace(tagRecords)
-	for from := ""; ; {
-		keys, next, err := e.listKeys(ctx, e.sql.keys, from)
-		if err == nil && len(keys) > 0 {
-			err = e.transact(ctx, statement{sql: sql, args: []any{e.kind, keys}})
-		}
-		if err != nil {
-			return err
-		}
-
-		if next == "" {
-			return e.checkMoved(ctx) // The old program may have been running.
-		}
-		from = next
-	}
-}
-
-func (e engine) checkMoved(ctx context.Context) error {
-	var hasRows, hasOtherRecords bool
-	scan := func(rows pgx.Rows) error { return rows.Scan(&hasRows, &hasOtherRecords) }
-	_, err := e.query(ctx, statement{placeholdersOf(e.config.Schema).Replace(surveyKind), []any{e.kind}, scan})
-
-	switch {
-	case err != nil:
-		return err
-	case hasOtherRecords:
-		return errors.New("the kind " + e.kind + " has records that are not those of an outbox: choose another kind")
-	case hasRows:
-		return fmt.Errorf("the kind %s has bundled rows, whose IDs would be forgotten: choose another kind, or %s", e.kind, movingRows)
-	}
 	return nil
 }
