@@ -13,9 +13,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/suite"
 	"github.com/goferry/goferry/examples/existing/owntable"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/outbox"
 )
@@ -24,15 +26,22 @@ const (
 	fiveRequests    = "five requests"
 	sixthRequest    = "sixth request"
 	sharedStatement = "shared"
+	openTable       = "OpenTable"
 )
 
-var onOwnTable = []string{transaction, fiveRequests, sixthRequest, sharedStatement}
+var onOwnTable = []string{transaction, fiveRequests, sixthRequest, sharedStatement, openTable}
 
-// OwnTable compares the example owntable with one SQL transaction per entry on the same table of lines.
+var threeInstances = workload{
+	name: "3 instances on 20 keys", callers: 64, keys: 20, instances: 3, contenders: []string{transaction, sharedStatement, openTable},
+}
+
+// OwnTable compares the example owntable and postgres.OpenTable with one SQL transaction per entry on the same table of lines.
 var OwnTable = suite.Section{
 	Name: "owntable", Rounds: 5, Window: load.Window{Warm: 100 * time.Millisecond, Measure: 400 * time.Millisecond},
 	Summary: summarizeLoad,
-	Suites:  []suite.Suite{ownTableSuite(slices.Concat(loadsAt(0, "", onOwnTable), loadsAt(time.Millisecond, " at 1 ms", onOwnTable)))},
+	Suites: []suite.Suite{ownTableSuite(slices.Concat(
+		loadsAt(0, "", onOwnTable), []workload{threeInstances}, loadsAt(time.Millisecond, " at 1 ms", onOwnTable),
+	))},
 }
 
 func ownTableSuite(workloads []workload) suite.Suite {
@@ -60,8 +69,11 @@ const (
 
 	insertOwnAccounts = `WITH plain AS (INSERT INTO balance SELECT unnest($1::text[]), 0)
 INSERT INTO account SELECT unnest($1::text[]), 'first', '{"version":1,"state":{"balance":0}}'`
-	countLines = `SELECT (SELECT count(*) FROM line),
-(SELECT sum(cents)::bigint FROM balance) + sum((convert_from(body, 'UTF8')::json #>> '{state,balance}')::int) FROM account`
+	countLines = `SELECT (SELECT count(*) FROM line WHERE cents > 0),
+(SELECT sum(cents)::bigint FROM balance) + sum((convert_from(body, 'UTF8')::json #>> '{state,balance}')::int)
+FROM (SELECT body FROM account UNION ALL SELECT body FROM goferry.record WHERE kind = 'accounts') AS records`
+
+	dropOwnTables = `DROP SCHEMA IF EXISTS public, goferry CASCADE; CREATE SCHEMA public;`
 )
 
 // ownTableRound is one measurement of one contender, on new tables.
@@ -77,22 +89,29 @@ func (r ownTableRound) run(ctx context.Context, contender string) (sample load.S
 	if err != nil {
 		return sample, err
 	}
-	l, err := r.open(ctx, contender)
-	if err != nil {
+	if err := r.addHistory(ctx, contender, keys); err != nil {
 		return sample, err
 	}
-	defer func() { err = errors.Join(err, l.close()) }()
 
-	var booked atomic.Int64
-	book := func(ctx context.Context, key string) error {
-		booked.Add(1)
-		return l.book(ctx, newEntry(key))
+	instances := make([]ledger, max(r.instances, 1))
+	for i := range instances {
+		instances[i], err = r.open(ctx, contender)
+		if err != nil {
+			return sample, err
+		}
+		defer func() { err = errors.Join(err, instances[i].close()) }()
 	}
 
-	// This opens the connections, and fills the cache if there is one.
-	warm := slices.Repeat(keys, r.callers)[:r.callers]
-	if contender == sixthRequest || contender == sharedStatement {
-		warm = keys
+	var booked, repeated atomic.Int64
+	book := func(ctx context.Context, key string) error {
+		booked.Add(1)
+		return bookOnAny(ctx, instances, newEntry(key), &repeated)
+	}
+
+	// This opens the connections, fills the cache if there is one, and creates the records of OpenTable.
+	warm := keys
+	if contender == transaction || contender == fiveRequests {
+		warm = slices.Repeat(keys, r.callers)[:r.callers]
 	}
 	if err := forEachKey(warm, func(key string) error { return book(ctx, key) }); err != nil {
 		return sample, err
@@ -104,12 +123,24 @@ func (r ownTableRound) run(ctx context.Context, contender string) (sample load.S
 	if err != nil {
 		return sample, err
 	}
+	sample.Errors = int(repeated.Load())
 
 	stored, err := countBy(r.admin, countLines)(ctx)
 	if err == nil && int64(stored) != booked.Load() {
 		err = fmt.Errorf("%d entries were acknowledged, and %d stored", booked.Load(), stored)
 	}
 	return sample, err
+}
+
+// bookOnAny sends e to a random instance. If that has lost all its attempts to the others, it sends e again, as a client would.
+func bookOnAny(ctx context.Context, instances []ledger, e entry, repeated *atomic.Int64) error {
+	for {
+		err := instances[rand.N(len(instances))].book(ctx, e)
+		if len(instances) == 1 || !failure.IsConflict(err) {
+			return err
+		}
+		repeated.Add(1)
+	}
 }
 
 // createAccounts replaces the tables of the previous round on the private server, and returns the keys.
@@ -122,7 +153,10 @@ func (r ownTableRound) createAccounts(ctx context.Context) ([]string, error) {
 		keys[i] = strconv.Itoa(i)
 	}
 
-	if _, err := r.admin.Exec(ctx, "DROP SCHEMA public CASCADE; CREATE SCHEMA public;"+owntable.Schema+createBalances); err != nil {
+	if _, err := r.admin.Exec(ctx, dropOwnTables+owntable.Schema+createBalances); err != nil {
+		return nil, err
+	}
+	if err := postgres.Migrate(ctx, r.admin, postgres.Config{}); err != nil {
 		return nil, err
 	}
 	_, err := r.admin.Exec(ctx, insertOwnAccounts, keys)
@@ -134,10 +168,23 @@ func (r ownTableRound) open(ctx context.Context, contender string) (ledger, erro
 	config := r.admin.Config()
 	config.MaxConns = 16
 	config.ConnConfig.DialFunc = (&load.Network{Delay: r.delay}).DialContext
-	if contender == transaction {
-		return withPlainLines(ctx, config)
+	options := outboxConfigs[cached]
+	if r.instances > 1 {
+		config.MaxConns = 4 // As in the section replicas.
+		options = outboxConfigs[sharedKeys]
 	}
 
+	switch contender {
+	case transaction:
+		return withPlainLines(ctx, config)
+	case fiveRequests, sixthRequest, sharedStatement:
+		return withExample(ctx, config, contender)
+	default:
+		return withOpenTable(ctx, config, options)
+	}
+}
+
+func withExample(ctx context.Context, config *pgxpool.Config, contender string) (ledger, error) {
 	table, err := owntable.Open(ctx, config)
 	if err != nil {
 		return ledger{}, err
@@ -151,16 +198,20 @@ func (r ownTableRound) open(ctx context.Context, contender string) (ledger, erro
 
 	lanes := ferry.PerKey(ferry.Config{}, func(p owntable.Posting) string { return p.Account }, owntable.Write.Provide(stores[contender]).Call)
 	return ledger{
-		book: func(ctx context.Context, e entry) error {
-			outcome, err := lanes.Submit(ctx, owntable.Posting{Account: e.Account, ID: e.ID, At: time.Now(), Cents: 1})
-			return errors.Join(err, outcome.Err)
-		},
+		book: postOneCent(lanes),
 		close: func() error {
 			defer table.Close()
 			defer shared.Close()
 			return lanes.Close(context.Background())
 		},
 	}, nil
+}
+
+func postOneCent[Row any](lanes *ferry.Ferry[string, owntable.Posting, outbox.Outcome[Row]]) func(context.Context, entry) error {
+	return func(ctx context.Context, e entry) error {
+		outcome, err := lanes.Submit(ctx, owntable.Posting{Account: e.Account, ID: e.ID, At: time.Now(), Cents: 1})
+		return errors.Join(err, outcome.Err)
+	}
 }
 
 func withPlainLines(ctx context.Context, config *pgxpool.Config) (ledger, error) {

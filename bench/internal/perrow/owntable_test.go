@@ -18,7 +18,8 @@ func TestContendersOnAnOwnTableDoTheJob(t *testing.T) {
 	}
 
 	quick := suite.Config{Rounds: 1, Quick: true, Window: load.Window{Measure: 100 * time.Millisecond}}
-	results, err := ownTableSuite(loadsAt(0, "", onOwnTable)[1:2]).Run(t.Context(), io.Discard, os.TempDir(), quick)
+	workloads := []workload{loadsAt(0, "", onOwnTable)[1], threeInstances, largeTableLoads[0]}
+	results, err := ownTableSuite(workloads).Run(t.Context(), io.Discard, os.TempDir(), quick)
 	assert.Must(t, err)
-	assert.Equal(t, len(results), 1)
+	assert.Equal(t, len(results), len(workloads))
 }
