@@ -17,7 +17,7 @@ const childMode = "GOFERRY_POSTGRES_CHILD"
 
 // children has the functions that tests run in other processes.
 var children = map[string]func(ctx context.Context, args []string) error{
-	"write":                   childWrite,
+	"write":                   connecting(writeRows),
 	"serve and write":         serving(writeViews),
 	"serve and write logs":    serving(writeLogs),
 	"serve and write shown":   serving(writeShown),
@@ -28,6 +28,10 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"write long":              childLongLog,
 	"migrate":                 childMigrate,
 	"freeze":                  childFreeze,
+
+	"table in two steps":     connecting(tableKits["table in two steps"].writeForever),
+	"table with a cache":     connecting(tableKits["table with a cache"].writeForever),
+	"table with shared keys": connecting(tableKits["table with shared keys"].writeForever),
 }
 
 // child returns a command that runs one of children in another process.

@@ -56,7 +56,7 @@ func TestKit(t *testing.T) {
 		t.Parallel()
 		s := schema[*rows]{of: newNameRows, config: newSchema(t), server: server}
 		kit := tell(s, rowKit(s.open))
-		kit.Child = sim.Child[*rows]{Start: s.startWriter, Open: s.leftByWriter}
+		kit.Child = sim.Child[*rows]{Start: s.startsWriter("write"), Open: s.leftByWriter}
 		kit.Test(t)
 	})
 	t.Run("logs", func(t *testing.T) {
@@ -138,10 +138,12 @@ func connStringOf(address string) string {
 	return fmt.Sprintf("host=%s port=%s user=postgres dbname=postgres sslmode=disable", host, port)
 }
 
-// startWriter returns the command of a process that writes. Its sessions have the name of s.
-func (s schema[R]) startWriter(t *testing.T, _ string) *exec.Cmd {
-	t.Helper()
-	return child(t, "write", s.server.ConnString("postgres")+" application_name="+s.name(), s.config.Schema)
+// startsWriter returns the command of a process that writes. Its sessions have the name of s.
+func (s schema[R]) startsWriter(part string) func(*testing.T, string) *exec.Cmd {
+	return func(t *testing.T, _ string) *exec.Cmd {
+		t.Helper()
+		return child(t, part, s.server.ConnString("postgres")+" application_name="+s.name(), s.config.Schema)
+	}
 }
 
 func (s schema[R]) name() string { return strings.ReplaceAll(s.config.Schema, " ", "-") }
@@ -203,17 +205,20 @@ func (s schema[R]) leftByServer(t *testing.T, dir string) R {
 	return s.of(open(t, newPool(t, left.ConnString("postgres"), nil), postgres.Config{}))
 }
 
-// childWrite writes until it is killed. Its arguments are the connection string and the schema.
-func childWrite(ctx context.Context, args []string) error {
-	pool, err := pgxpool.New(ctx, args[0])
-	if err != nil {
-		return err
+// connecting returns the part of a process that writes until it is killed. Its arguments are the connection string and
+// the schema.
+func connecting(write func(*postgres.DB) error) func(ctx context.Context, args []string) error {
+	return func(ctx context.Context, args []string) error {
+		pool, err := pgxpool.New(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		db, err := postgres.Open(ctx, pool, postgres.Config{Schema: args[1]})
+		if err != nil {
+			return err
+		}
+		return write(db)
 	}
-	db, err := postgres.Open(ctx, pool, postgres.Config{Schema: args[1]})
-	if err != nil {
-		return err
-	}
-	return rowKit(nil).WriteForever(newNameRows(db))
 }
 
 // serving returns the part of a process that starts a server and writes to it, until both are
@@ -241,3 +246,4 @@ func serving(write func(*postgres.DB) error) func(ctx context.Context, args []st
 
 func writeViews(db *postgres.DB) error { return viewKit(nil).WriteForever(newViews(db)) }
 func writeLogs(db *postgres.DB) error  { return logKit(nil).WriteForever(newLogs(db)) }
+func writeRows(db *postgres.DB) error  { return rowKit(nil).WriteForever(newNameRows(db)) }

@@ -73,6 +73,10 @@ func TestPooler(t *testing.T) {
 				commitsWhileRowsAreLocked(t, fleet[0].db, sharedKeys)
 				assert.Equal(t, runFleet(t, 10, fleet...), 0)
 			})
+			t.Run("typed tables", func(t *testing.T) {
+				t.Parallel()
+				tablesShareAPool(t, pooler.ConnString("postgres")+" pool_max_conns=4", set)
+			})
 			t.Run("witnesses", func(t *testing.T) {
 				t.Parallel()
 				checksWitnesses(t, newPool(t, pooler.ConnString("postgres"), set))

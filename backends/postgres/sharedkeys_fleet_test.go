@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/schedule"
@@ -30,11 +31,16 @@ type accountRecord = outbox.Record[outboxtest.Account, outboxtest.Receipt]
 // replica is one instance of a program. The field Call of its payments selects their key.
 type replica struct {
 	db    *postgres.DB
+	store *receiptStore
 	lanes *ferry.Ferry[string, outboxtest.Payment, outbox.Outcome[outboxtest.Receipt]]
 }
 
 // newReplica returns a replica whose batches take stepTime between their read and their write.
 func newReplica(t *testing.T, db *postgres.DB, config outbox.Config, stepTime time.Duration) *replica {
+	return newReplicaOn(t, db, newReceipts(db), config, stepTime)
+}
+
+func newReplicaOn(t *testing.T, db *postgres.DB, store *receiptStore, config outbox.Config, stepTime time.Duration) *replica {
 	write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, config)
 	commit := write.Fold.Write
 	write.Fold.Write = func(table receiptTable, ctx context.Context, key string, read, next accountRecord) (accountRecord, error) {
@@ -43,9 +49,9 @@ func newReplica(t *testing.T, db *postgres.DB, config outbox.Config, stepTime ti
 	}
 
 	keyOf := func(p outboxtest.Payment) string { return fmt.Sprint(p.Call) }
-	lanes := ferry.PerKey(ferry.Config{}, keyOf, write.Provide(newReceipts(db)).Call)
+	lanes := ferry.PerKey(ferry.Config{}, keyOf, write.Provide(store).Call)
 	t.Cleanup(func() { assert.NoError(t, lanes.Close(context.Background())) })
-	return &replica{db, lanes}
+	return &replica{db, store, lanes}
 }
 
 // withPoolOfFour opens a DB with the pool that pgx gives a machine of up to four cores.
@@ -95,20 +101,19 @@ func runFleet(t *testing.T, calls int, fleet ...*replica) int {
 	for _, payment := range failed {
 		assert.Value(fleet[0].lanes.Submit(t.Context(), payment))
 	}
-	assert.Equal(t, bookedEntries(t, fleet[1].db), int(submitted.Load()))
+	assert.Equal(t, bookedEntries(t, fleet[1].store), int(submitted.Load()))
 	return len(failed)
 }
 
 // bookedEntries checks that each key of a fleet has one row for each entry of its state, and returns their number.
-func bookedEntries(t *testing.T, db *postgres.DB) (total int) {
-	store := newReceipts(db)
+func bookedEntries(t *testing.T, store *receiptStore) (total int) {
 	write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{})
 
 	for n := range fleetKeys {
 		key := fmt.Sprint(n)
 		assert.Value(write.Provide(store).Resume(t.Context(), key))
 		entries := assert.Value(write.Fold.Read(store, t.Context(), key)).State.Entries
-		assert.Equal(t, len(assert.Value(store.Rows(t.Context(), key))), entries)
+		assert.Equal(t, len(assert.Value(store.Rows(hint.InAnyOrder(t.Context()), key))), entries)
 		total += entries
 	}
 	return total

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
@@ -108,10 +107,7 @@ func TestSharedKeysInEachQueryMode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("repeats tests in each mode")
 	}
-	for _, mode := range []pgx.QueryExecMode{
-		pgx.QueryExecModeCacheStatement, pgx.QueryExecModeCacheDescribe, pgx.QueryExecModeDescribeExec,
-		pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol,
-	} {
+	for _, mode := range queryModes {
 		t.Run(mode.String(), func(t *testing.T) {
 			db := newDB(t, func(c *pgxpool.Config) { c.ConnConfig.DefaultQueryExecMode = mode })
 			useRounds(t, db, "it's a key")

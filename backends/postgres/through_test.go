@@ -6,7 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
@@ -47,15 +46,22 @@ func testOutboxKit(t *testing.T, config outbox.Config, store func(*postgres.DB) 
 	s := schema[*receiptStore]{of: store, config: newSchema(t), server: server}
 
 	kit := sim.ForOutbox(s.open, config, outboxtest.ReceiptOf)
-	kit.Histories = 20
-	kit.SecondHandle = func(t *testing.T, _ receiptTable) receiptTable { return s.open(t) }
-	kit.Server.Address = func(*testing.T) string { return server.Socket() }
-	kit.Server.Dial = func(t *testing.T, at string) receiptTable { return s.on(t, connStringOf(at)) }
+	tellOutbox(s, kit)
 	kit.Child = sim.Child[receiptTable]{
 		Start: starts(child),
 		Open:  func(t *testing.T, dir string) receiptTable { return s.leftByServer(t, dir) },
 	}
 	kit.Test(t)
+}
+
+type outboxKit[Row any] = sim.Kit[outbox.Table[Row], error, string, string, string, outbox.Record[[]string, Row], outbox.Result[Row]]
+
+// tellOutbox is [tell] for an outbox.
+func tellOutbox[Row any](s schema[*outbox.Store[Row]], kit *outboxKit[Row]) {
+	kit.Histories = 20
+	kit.SecondHandle = func(t *testing.T, _ outbox.Table[Row]) outbox.Table[Row] { return s.open(t) }
+	kit.Server.Address = func(*testing.T) string { return server.Socket() }
+	kit.Server.Dial = func(t *testing.T, at string) outbox.Table[Row] { return s.on(t, connStringOf(at)) }
 }
 
 func TestWriteThroughSimulation(t *testing.T) {
@@ -157,10 +163,7 @@ func TestWriteThroughInEachQueryMode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("repeats tests in each mode")
 	}
-	for _, mode := range []pgx.QueryExecMode{
-		pgx.QueryExecModeCacheStatement, pgx.QueryExecModeCacheDescribe, pgx.QueryExecModeDescribeExec,
-		pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol,
-	} {
+	for _, mode := range queryModes {
 		t.Run(mode.String(), func(t *testing.T) {
 			db := newDB(t, func(c *pgxpool.Config) {
 				c.ConnConfig.DefaultQueryExecMode = mode

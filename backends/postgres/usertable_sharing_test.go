@@ -1,0 +1,167 @@
+package postgres_test
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/outbox"
+)
+
+// These tests check what a typed table shares with the bundled store: its keys among processes, its pool, and its DB.
+
+// commitPaths has a config for each way in which a batch is committed.
+var commitPaths = []outbox.Config{{}, writeThrough, outboxtest.Cached, sharedKeys}
+
+// receiptsInTable opens a table whose index does not stop a second row for an ID, so only the engine can.
+func receiptsInTable(db *postgres.DB, name string) *receiptStore {
+	const definition = "(key text, id text, payment jsonb, after jsonb, PRIMARY KEY (key, id, after))"
+	return outbox.OnEngine[outboxtest.Receipt](ensureTable[outboxtest.Receipt](db, name, definition))
+}
+
+func TestTableWithUnroutedReplicas(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("makes thousands of commits")
+	}
+
+	failuresWith := func(t *testing.T, options ...outbox.Config) int {
+		config := newSchema(t)
+		var fleet []*replica
+		for _, option := range options {
+			db := withPoolOfFour(t, server.ConnString("postgres"), config)
+			fleet = append(fleet, newReplicaOn(t, db, receiptsInTable(db, "receipt"), option, 0))
+		}
+		return runFleet(t, 10, fleet...)
+	}
+
+	t.Run("shared keys", func(t *testing.T) { assert.Equal(t, failuresWith(t, sharedKeys, sharedKeys, sharedKeys), 0) })
+
+	// The others take no turns, so calls may fail.
+	t.Run("mixed options", func(t *testing.T) { failuresWith(t, sharedKeys, outbox.Config{}, outboxtest.Cached) })
+}
+
+// tablesShareAPool writes the same keys and IDs to two tables and a bundled kind at once, on every path.
+func tablesShareAPool(t *testing.T, connString string, set func(*pgxpool.Config)) {
+	db := open(t, newPool(t, connString, set), newSchema(t))
+
+	var callers sync.WaitGroup
+	for _, store := range []*receiptStore{receiptsInTable(db, "first"), receiptsInTable(db, "second"), newReceipts(db)} {
+		for key, config := range commitPaths {
+			callers.Go(func() {
+				var numbers []int
+				for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}, {"a"}, {"b", "e"}} {
+					outcomes, err := outboxtest.Pay(t.Context(), store, config, fmt.Sprint(key), ids...)
+					assert.NoError(t, err)
+					for _, outcome := range outcomes {
+						numbers = append(numbers, outcome.Result.Row.After.Entries)
+					}
+				}
+				assert.EqualSlices(t, numbers, []int{1, 2, 3, 4, 1, 2, 5})
+			})
+		}
+	}
+	callers.Wait()
+
+	for _, table := range []string{"first", "second", "view_row"} {
+		assert.Equal(t, len(texts(t, db.In("SELECT id FROM SCHEMA."+table))), 5*len(commitPaths))
+	}
+}
+
+func TestTableOnAPoolOfOne(t *testing.T) {
+	t.Parallel()
+	tablesShareAPool(t, server.ConnString("postgres")+" pool_max_conns=1", nil)
+}
+
+// The batches are of a new key, of one row, of two rows, and of a duplicate.
+func TestTableRoundTripsPerBatch(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		config outbox.Config
+		want   []int64
+	}{
+		{outbox.Config{}, []int64{3, 3, 3, 1}},
+		{writeThrough, []int64{2, 2, 2, 1}},
+		{outboxtest.Cached, []int64{2, 1, 1, 2}},
+		{sharedKeys, []int64{2, 2, 2, 2}},
+	}
+	for _, test := range tests {
+		config := newSchema(t)
+		synctest.Test(t, func(t *testing.T) {
+			var sent statements
+			pool := newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) { c.ConnConfig.Tracer = &sent })
+			store := receiptsInTable(open(t, pool, config), "receipt")
+			synctest.Wait()
+
+			tripsOf := func(key string) (trips []int64) {
+				for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}, {"a"}} {
+					sent.trips.Store(0)
+					assert.Value(outboxtest.Pay(t.Context(), store, test.config, key, ids...))
+					synctest.Wait()
+					trips = append(trips, sent.trips.Load())
+				}
+				return trips
+			}
+			tripsOf("while the connection prepares its statements")
+			assert.EqualSlices(t, tripsOf("afterwards"), test.want)
+		})
+	}
+}
+
+func TestTableLagCountsItsOwnWaitingKeys(t *testing.T) {
+	t.Parallel()
+	ctx, s := t.Context(), newStockTable(t, plainMovements, nil)
+	write := movementsWith(outbox.Config{})
+
+	assert.Value(write.Fold.Provide(s.store).Call(ctx, "k", []movement{movementOf("a")}))
+	assert.Equal(t, assert.Value(s.engine.Lag(ctx)).Pending, 1)
+	assert.Equal(t, assert.Value(s.db.Kind("other").Lag(ctx)).Pending, 0)
+
+	assert.Value(write.Provide(s.store).Resume(ctx, "k"))
+	assert.Equal(t, assert.Value(s.engine.Lag(ctx)).Pending, 0)
+}
+
+// TestMain would find a goroutine that Close has left.
+func TestTableIsClosedDuringCalls(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements, nil)
+
+	var callers sync.WaitGroup
+	var acknowledged atomic.Int64
+	for key, config := range commitPaths {
+		callers.Go(func() {
+			for id := 0; ; id++ {
+				outcome, err := s.submit(config, fmt.Sprint(key), movementOf(fmt.Sprint(id)))
+				if err != nil {
+					assert.ErrorIs(t, err, postgres.ErrClosed)
+					return
+				}
+				if outcome.Err == nil {
+					acknowledged.Add(1)
+				}
+			}
+		})
+	}
+	callers.Go(func() {
+		var err error
+		for err == nil {
+			_, err = openMovements(t.Context(), s.db)
+		}
+		assert.ErrorIs(t, err, postgres.ErrClosed)
+	})
+
+	storetest.Until(t, "some commits", func() bool { return acknowledged.Load() >= 20 })
+	assert.NoError(t, s.db.Close())
+	callers.Wait()
+
+	assert.Equal(t, s.value("SELECT count(*) FROM SCHEMA.movement"), fmt.Sprint(acknowledged.Load()))
+	assert.ErrorIs(t, assert.Err(openMovements(t.Context(), s.db)), postgres.ErrClosed)
+}
