@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // Each exported method here returns a complete query. Its parameters key and id are SQL expressions of the type text, which
@@ -91,16 +92,29 @@ func (l *Layout) body() string {
 //
 // With two equalities, the planner may take any index that has one of the columns, and read a key's whole history. ANY and
 // BETWEEN select the same row, but keep the ORDER BY relevant. With sorts disabled, that decides the index.
+//
+// Before PostgreSQL 17, an ordered scan can use ANY only on its first column, so the second needs BETWEEN. It has ANY as
+// well, because a range does not select a hash partition.
 func (l *Layout) lookUp(selectList, key, id string) string {
-	first, firstValue := l.key.inOwn(), l.key.cast(key)
-	second, secondValue := l.id.inOwn(), l.id.cast(id)
-	if l.unique[0].Name == l.id.Name {
-		first, second = second, first
-		firstValue, secondValue = secondValue, firstValue
+	second := l.id.between(id)
+	if l.unique[1].Name == l.key.Name {
+		second = l.key.between(key)
 	}
 
-	return fmt.Sprintf("SELECT %s FROM %s AS own WHERE %s = ANY (ARRAY[%s]) AND %s BETWEEN %s AND %[6]s ORDER BY %s LIMIT 1",
-		selectList, l.name, first, firstValue, second, secondValue, list(l.unique[:2], indexColumn.order))
+	return fmt.Sprintf("SELECT %s FROM %s AS own WHERE %s AND %s AND %s ORDER BY %s LIMIT 1",
+		selectList, l.name, l.key.equalsAny(key), l.id.equalsAny(id), second, list(l.unique[:2], indexColumn.order))
+}
+
+func (c *column) between(text string) string {
+	return fmt.Sprintf("%s BETWEEN %s AND %[2]s", c.inOwn(), c.cast(text))
+}
+
+func (c *column) equalsAny(text string) string {
+	value := c.cast(text)
+	if c.OID == pgtype.VarcharOID { // The server would convert the array to text[], and then prune no partitions.
+		value = text
+	}
+	return c.inOwn() + " = ANY (ARRAY[" + value + "])"
 }
 
 func (c indexColumn) order() string {

@@ -1,0 +1,27 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// TableTexts returns the statements with which an engine of OpenTable looks up and inserts rows, by their names.
+func TableTexts[Row any](e durable.Engine) map[string]string {
+	sql := e.(*tableEngine[Row]).live.current.Load().sql
+	return map[string]string{
+		"read": sql.readWithRows, "settle": sql.settle, "settleOne": sql.settleOne, "put": sql.put,
+		"create": sql.through.create, "update": sql.through.update, "updateOne": sql.through.updateOne,
+		"updateUnread": sql.through.updateUnread, "updateOneUnread": sql.through.updateOneUnread,
+	}
+}
+
+// SettleInTableBatch settles key with one row, in the same statement as another operation.
+func SettleInTableBatch[Row any](ctx context.Context, e durable.Engine, key string, fence backends.Fence, row durable.StoredRow) error {
+	typed := e.(*tableEngine[Row])
+	return typed.insertWaiting(ctx, key, []durable.StoredRow{row}, func(table *userTable, rows []durable.StoredRow) error {
+		op := &settleOp{storeKey: storeKey{typed.records.kind, key}, fence: int64(fence), rows: rows}
+		return table.settle(ctx, sessionLockTimeout, []*settleOp{op, {}})[0]
+	})
+}
