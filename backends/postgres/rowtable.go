@@ -17,6 +17,9 @@ type rowTable struct {
 	sql    rowTableQueries
 	access rowAccess
 
+	// betweenWrites separates the two writes of a round.
+	betweenWrites []statement
+
 	recordReads *share.Group[*recordRead]
 	settles     *writeGroup[*settleOp]
 	puts        *writeGroup[*putOp]

@@ -64,6 +64,7 @@ func newUserTable(d *DB, layout *columns.Layout) (*userTable, error) {
 	t.beforeRead.sql = "SELECT " + setLockTimeout(briefLockTimeout) + ", " + columns.PinFormats + layout.PinLookups()
 
 	t.rowTable = newRowTable(d, userClauses(layout), t)
+	t.betweenWrites = []statement{pin} // Each write resets the settings of the planner, for its triggers.
 	t.creates = newWriteGroup(d, t.writeThrough)
 	t.updates = newWriteGroup(d, t.writeThrough)
 

@@ -3,6 +3,8 @@ package postgres
 import (
 	"context"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 )
@@ -23,5 +25,23 @@ func SettleInTableBatch[Row any](ctx context.Context, e durable.Engine, key stri
 	return typed.insertWaiting(ctx, key, []durable.StoredRow{row}, func(table *userTable, rows []durable.StoredRow) error {
 		op := &settleOp{storeKey: storeKey{typed.records.kind, key}, fence: int64(fence), rows: rows}
 		return table.settle(ctx, sessionLockTimeout, []*settleOp{op, {}})[0]
+	})
+}
+
+// CreateAndUpdateInRound sends both writes of a round, without rows. The update finds no record.
+func CreateAndUpdateInRound[Row any](ctx context.Context, e durable.Engine) error {
+	table := e.(*tableEngine[Row]).live.current.Load()
+
+	var writes roundWrites
+	for fence := range writes {
+		writes[fence].ops = []*throughOp{{storeKey: storeKey{"test", "k"}, fence: int64(fence), body: []byte("{}")}}
+		writes[fence].errs = make([]error, 1)
+	}
+
+	return table.db.withTxConn(ctx, func(conn *pgx.Conn) error {
+		if err := send(ctx, conn, statement{sql: begin}, pin); err != nil {
+			return err
+		}
+		return roundRunner{DB: table.db, table: table.rowTable}.write(ctx, conn, writes)
 	})
 }

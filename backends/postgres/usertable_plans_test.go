@@ -205,3 +205,62 @@ func TestTablePlans(t *testing.T) {
 		}
 	}
 }
+
+// With sorts disabled, the trigger's query would walk through the primary key of all prices.
+func TestTableTriggersAndForeignKeysKeepTheirPlans(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("fills tables")
+	}
+	database, setup := explainedDatabase(t)
+	setup(`CREATE TABLE price (id int PRIMARY KEY, article int, tags int[]);
+		INSERT INTO price SELECT n, n, ARRAY[n] FROM generate_series(0, 5000) AS n;
+		CREATE INDEX ON price (article);
+		CREATE INDEX ON price USING gin (tags);
+		ANALYZE price;
+
+		CREATE FUNCTION look_up() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			PERFORM FROM goferry.price WHERE article = coalesce(NEW.at, 0) ORDER BY id DESC LIMIT 1;
+			PERFORM FROM goferry.price WHERE article = coalesce(NEW.at, 0) OR id = 1;
+			PERFORM FROM goferry.price WHERE tags @> ARRAY[coalesce(NEW.at, 0)];
+			RETURN NEW;
+		END $$`)
+
+	shape := tableShapes[0]
+	setup(shape.create(nil)...)
+	setup(`ALTER TABLE planned ADD FOREIGN KEY (at) REFERENCES price;
+		CREATE TRIGGER early BEFORE INSERT ON planned FOR EACH ROW EXECUTE FUNCTION look_up();
+		CREATE TRIGGER late AFTER INSERT OR DELETE ON planned FOR EACH ROW EXECUTE FUNCTION look_up()`)
+
+	table := openPlanned(t, server.ConnString(database)+" auto_explain.log_nested_statements=on", shape)
+	table.use(0)
+
+	var queries int
+	for text, plans := range table.plans {
+		if len(plans[0].scansOf("price")) == 0 {
+			continue
+		}
+		queries++
+
+		for _, executed := range plans {
+			if _, rows := executed.cost(); rows > 2 {
+				t.Errorf("%s reads too much%s", text, executed.scans())
+				break
+			}
+		}
+	}
+	assert.Equal(t, queries, 4)
+}
+
+// The statement that creates one key resets the planner's settings, and that which updates another must still use an index.
+func TestTableRoundPinsThePlansOfBothWrites(t *testing.T) {
+	t.Parallel()
+	database, setup := explainedDatabase(t)
+	setup(tableShapes[0].create(nil)...)
+	table := openPlanned(t, server.ConnString(database), tableShapes[0])
+	setup("ANALYZE record")
+
+	assert.Must(t, postgres.CreateAndUpdateInRound[plannedRow](t.Context(), table.engine))
+	update := table.plans[postgres.TableTexts[plannedRow](table.engine)["update"]][0]
+	assert.Contains(t, update.scans(), "record_pkey")
+}

@@ -37,6 +37,19 @@ func (l *Layout) unchanged() string {
 		ELSE current_setting('goferry.table_has_changed')::bool END)`, actual, expected, l.oid)
 }
 
+// unpinned returns a true SQL condition that gives the planner's settings their defaults, for the rest of the transaction.
+// Its own statement has been planned by then, but not the queries of the row triggers. With sorts disabled, one of those
+// could read a whole table in the order of its ORDER BY.
+func (l *Layout) unpinned() string {
+	settings := []string{"plan_cache_mode", "enable_seqscan", "enable_bitmapscan", "enable_sort"}
+	if l.serverVersion >= 13 {
+		settings = append(settings, "enable_incremental_sort")
+	}
+
+	reset := func(setting string) string { return "set_config('" + setting + "', NULL, true)" }
+	return "(SELECT ARRAY[" + list(settings, reset) + "] IS NOT NULL)"
+}
+
 // Insert inserts the rows of the query source, whose columns are a key, an ID, a result of [Layout.Encode], and a number
 // that orders the rows of a key. It skips a row that the unique index already has.
 func (l *Layout) Insert(source string) string { return l.insertWhere(source, "true") }
@@ -56,7 +69,7 @@ func (l *Layout) insertWhere(source, condition string) string {
 	SELECT ` + strings.Join(values, ", ") + ` FROM (
 		SELECT key, id, convert_from(body, 'UTF8')::text[] AS texts FROM (` + source + `) AS source (key, id, body, seq)
 		WHERE ` + condition + ` ORDER BY key COLLATE "C", seq OFFSET 0
-	) AS parsed WHERE ` + l.unchanged() + `
+	) AS parsed WHERE ` + l.unchanged() + ` AND ` + l.unpinned() + `
 	ON CONFLICT (` + list(l.unique, func(c indexColumn) string { return quoted(c.Name) }) + `) DO NOTHING`
 }
 
@@ -77,7 +90,7 @@ func (l *Layout) SelectAll(key string) string {
 
 // Delete deletes the rows of key, if an SQL condition holds.
 func (l *Layout) Delete(key, condition string) string {
-	return "DELETE FROM " + l.rowsOf(key) + " AND " + condition
+	return "DELETE FROM " + l.rowsOf(key) + " AND " + l.unpinned() + " AND " + condition
 }
 
 func (l *Layout) rowsOf(key string) string {
