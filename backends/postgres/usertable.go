@@ -121,7 +121,7 @@ func (t *userTable) transactOnce(ctx context.Context, lockTimeout time.Duration,
 	if lockTimeout == sessionLockTimeout {
 		lockTimeout = t.db.config.LockTimeout
 	}
-	settings := statement{sql: pinWithin(lockTimeout).sql + t.layout.PinLookups()}
+	settings := statement{sql: pinWithin(lockTimeout).sql + ", " + columns.PinNulls + t.layout.PinLookups()}
 	before := []statement{{sql: begin}, settings}
 	after := slices.Concat(statements[1:], []statement{{sql: checkDeferred}, {sql: commit}})
 

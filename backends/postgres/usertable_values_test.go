@@ -355,7 +355,7 @@ func TestTableKeepsValuesInAnySession(t *testing.T) {
 	}
 
 	sessions := []map[string]string{
-		{"DateStyle": "SQL, DMY", "IntervalStyle": "sql_standard", "TimeZone": "America/St_Johns"},
+		{"DateStyle": "SQL, DMY", "IntervalStyle": "sql_standard", "TimeZone": "America/St_Johns", "array_nulls": "off"},
 		{"DateStyle": "German", "IntervalStyle": "iso_8601", "TimeZone": "Asia/Kolkata", "extra_float_digits": "-15"},
 	}
 	for _, mode := range queryModes {

@@ -19,7 +19,10 @@ import (
 // PinFormats is a select list that makes the server write, until the end of the transaction, texts that pgx can read. It
 // leaves the time zone alone, on which defaults and triggers may depend.
 const PinFormats = `set_config('DateStyle', 'ISO', true), set_config('IntervalStyle', 'postgres', true),
-	set_config('bytea_output', 'hex', true), set_config('extra_float_digits', '1', true)`
+	set_config('bytea_output', 'hex', true), set_config('extra_float_digits', '1', true), ` + PinNulls
+
+// PinNulls is a select list for writes. With array_nulls off, a NULL in a body would become the text "NULL".
+const PinNulls = `set_config('array_nulls', 'on', true)`
 
 // ValueError says that a value and its column do not fit. It never quotes the value.
 type ValueError struct{ err error }
