@@ -1,6 +1,10 @@
 package postgres
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/goferry/goferry/backends/postgres/internal/columns"
+)
 
 // rowClauses says where the rows are. Each field is a complete query for a placeholder of [rowTableQueries], and may refer
 // to the arguments and the named queries of its statement.
@@ -12,6 +16,9 @@ type rowClauses struct {
 	insertSettled, insertOfOneSettled, insertUnfenced string
 	// These insert the rows of the records in the query stored, for [throughQueries].
 	insertStored, insertOneStored string
+	// These do the same in the statements that probe for the IDs. They may fail instead of skipping a row, because each write
+	// of a refused statement ends up in one of the others: after a bisection, or after its caller has read.
+	insertProbed, insertOneProbed string
 
 	// selectAsked returns the id and the body of the row asked.id of operation n.
 	selectAsked string
@@ -30,6 +37,8 @@ func (c rowClauses) placeholders(schema string) *strings.Replacer {
 		"INSERT_UNFENCED", c.insertUnfenced,
 		"INSERT_STORED", c.insertStored,
 		"INSERT_ONE_STORED", c.insertOneStored,
+		"INSERT_PROBED", c.insertProbed,
+		"INSERT_ONE_PROBED", c.insertOneProbed,
 		"SELECT_ASKED", c.selectAsked,
 		"PROBE_ASKED", c.probeAsked,
 		"PROBE_ONE", c.probeOne,
@@ -39,7 +48,7 @@ func (c rowClauses) placeholders(schema string) *strings.Replacer {
 // bundledClauses returns the clauses for the table view_row.
 func bundledClauses(schema string) rowClauses {
 	r := placeholdersOf(schema)
-	return rowClauses{
+	clauses := rowClauses{
 		insertSettled: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
 	SELECT kind, key, id, seq, body FROM settled JOIN (
 		SELECT n, id, body, nextval('SCHEMA.view_row_seq') AS seq
@@ -75,5 +84,43 @@ ON CONFLICT (kind, key, id) DO NOTHING`),
 		probeAsked:   r.Replace(`SELECT FROM SCHEMA.view_row WHERE kind = ($1::text[])[n] AND key = ($2::text[])[n] AND id = asked.id`),
 		probeOne:     r.Replace(`SELECT FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text AND id = $5::text`),
 		deleteOfGone: r.Replace(`DELETE FROM SCHEMA.view_row WHERE kind = $1::text AND key = (SELECT key FROM gone)`),
+	}
+
+	clauses.insertProbed = clauses.insertStored
+	clauses.insertOneProbed = clauses.insertOneStored
+	return clauses
+}
+
+// userClauses returns the clauses for a table of [OpenTable]. A key that is looked up comes from the statement's arguments,
+// because that of a record has another collation than the user's index.
+func userClauses(l *columns.Layout) rowClauses {
+	const (
+		settled = `SELECT ($2::text[])[n], id, body, seq
+			FROM settled JOIN unnest($6::bigint[], $7::text[], $8::bytea[]) WITH ORDINALITY AS added (n, id, body, seq) USING (n)`
+		ofOneSettled = `SELECT $2::text, added.* FROM settled, unnest($6::text[], $7::bytea[]) WITH ORDINALITY AS added`
+		unfenced     = `SELECT key, id, body, seq
+			FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[]) WITH ORDINALITY AS added (kind, key, id, body, seq)`
+
+		stored = `SELECT key, id, body, seq
+			FROM stored JOIN unnest($5::bigint[], $6::text[], $7::bytea[]) WITH ORDINALITY AS added (n, id, body, seq) USING (n)`
+		oneStored = `SELECT $2::text, $5::text, $6::bytea, 1 FROM stored`
+
+		askedKey = `($2::text[])[asked.n]`
+	)
+
+	return rowClauses{
+		insertSettled:      l.InsertMissing(settled),
+		insertOfOneSettled: l.InsertMissing(ofOneSettled),
+		insertUnfenced:     l.InsertMissing(unfenced),
+
+		insertStored:    l.Insert(stored),
+		insertOneStored: l.Insert(oneStored),
+		insertProbed:    l.InsertNew(stored),
+		insertOneProbed: l.InsertNew(oneStored),
+
+		selectAsked:  l.Select(askedKey, "asked.id"),
+		probeAsked:   l.Probe(askedKey, "asked.id"),
+		probeOne:     l.Probe("$2::text", "$5::text"),
+		deleteOfGone: l.Delete("$2::text", "EXISTS (SELECT FROM gone)"),
 	}
 }

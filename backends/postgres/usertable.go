@@ -76,31 +76,6 @@ func newUserTable(d *DB, layout *columns.Layout) (*userTable, error) {
 	return t, d.userTables.closeWithDB(func() { closeAll(t.close, t.creates.close, t.updates.close) })
 }
 
-// userClauses takes keys from the arguments of a statement, because those of records have another collation than the user's.
-func userClauses(l *columns.Layout) rowClauses {
-	const (
-		keyOfOp  = `($2::text[])[asked.n]`
-		ofMany   = `SELECT ($2::text[])[n], id, body, seq FROM `
-		numbered = ` WITH ORDINALITY AS added (n, id, body, seq) USING (n)`
-	)
-
-	return rowClauses{
-		insertSettled: l.InsertMissing(ofMany + `settled JOIN unnest($6::bigint[], $7::text[], $8::bytea[])` + numbered),
-		insertOfOneSettled: l.InsertMissing(
-			`SELECT $2::text, added.* FROM settled, unnest($6::text[], $7::bytea[]) WITH ORDINALITY AS added`),
-		insertUnfenced: l.InsertMissing(
-			`SELECT key, id, body, seq FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[]) WITH ORDINALITY AS added (kind, key, id, body, seq)`),
-
-		insertStored:    l.Insert(ofMany + `stored JOIN unnest($5::bigint[], $6::text[], $7::bytea[])` + numbered),
-		insertOneStored: l.Insert(`SELECT $2::text, $5::text, $6::bytea, 1 FROM stored`),
-
-		selectAsked:  l.Select(keyOfOp, "asked.id"),
-		probeAsked:   l.Probe(keyOfOp, "asked.id"),
-		probeOne:     l.Probe("$2::text", "$5::text"),
-		deleteOfGone: l.Delete("$2::text", "EXISTS (SELECT FROM gone)"),
-	}
-}
-
 // submitThrough implements [rowAccess].
 func (t *userTable) submitThrough(ctx context.Context, op *throughOp) error {
 	if op.fence == 0 {

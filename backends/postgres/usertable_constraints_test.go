@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
@@ -236,4 +237,23 @@ func TestTableLetsAnOperatorEndTheWaitOfARow(t *testing.T) {
 		}
 	}
 	s.wantNumbered(2 * len(forms) * len(badMovements()))
+}
+
+// The cached commit has no ON CONFLICT, and cannot see the row until the other transaction has committed.
+func TestTableBlamesNoInputForARowThatArrivesDuringItsCommit(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements, nil)
+	cached := judgingConfigs["cache"]
+	s.book(cached, "k", "a")
+
+	insert := s.hold("INSERT INTO SCHEMA.movement VALUES ('k', 'b', 7, now(), 1)")
+	var caller sync.WaitGroup
+	caller.Go(func() { assert.NoError(t, assert.Err(s.submit(cached, "k", movementOf("b")))) })
+
+	waiting := fmt.Sprintf("SELECT count(*) FROM pg_stat_activity WHERE %d = ANY (pg_blocking_pids(pid))", insert.Conn().PgConn().PID())
+	storetest.Until(t, "the write waits", func() bool { return s.value(waiting) != "0" })
+	assert.Must(t, insert.Commit(t.Context()))
+	caller.Wait()
+
+	assert.Equal(t, s.rows(), "a:1 b:7")
 }

@@ -50,13 +50,16 @@ func (l *Layout) unpinned() string {
 	return "(SELECT ARRAY[" + list(settings, reset) + "] IS NOT NULL)"
 }
 
-// Insert inserts the rows of the query source, whose columns are a key, an ID, a result of [Layout.Encode], and a number
-// that orders the rows of a key. It skips a row that the unique index already has.
-func (l *Layout) Insert(source string) string { return l.insertWhere(source, "true") }
+// InsertNew inserts the rows of the query source, whose columns are a key, an ID, a result of [Layout.Encode], and a number
+// that orders the rows of a key. It fails if the unique index has one of them, which is faster than skipping it.
+func (l *Layout) InsertNew(source string) string { return l.insertWhere(source, "true") }
+
+// Insert is like InsertNew, but skips a row that the unique index has.
+func (l *Layout) Insert(source string) string { return l.InsertNew(source) + l.unlessPresent() }
 
 // InsertMissing is like Insert, but skips any row whose key has its ID, before a type or a constraint can reject it.
 func (l *Layout) InsertMissing(source string) string {
-	return l.insertWhere(source, "NOT EXISTS ("+l.Probe("source.key", "source.id")+")")
+	return l.insertWhere(source, "NOT EXISTS ("+l.Probe("source.key", "source.id")+")") + l.unlessPresent()
 }
 
 func (l *Layout) insertWhere(source, condition string) string {
@@ -69,8 +72,11 @@ func (l *Layout) insertWhere(source, condition string) string {
 	SELECT ` + strings.Join(values, ", ") + ` FROM (
 		SELECT key, id, convert_from(body, 'UTF8')::text[] AS texts FROM (` + source + `) AS source (key, id, body, seq)
 		WHERE ` + condition + ` ORDER BY key COLLATE "C", seq OFFSET 0
-	) AS parsed WHERE ` + l.unchanged() + ` AND ` + l.unpinned() + `
-	ON CONFLICT (` + list(l.unique, func(c indexColumn) string { return quoted(c.Name) }) + `) DO NOTHING`
+	) AS parsed WHERE ` + l.unchanged() + ` AND ` + l.unpinned()
+}
+
+func (l *Layout) unlessPresent() string {
+	return " ON CONFLICT (" + list(l.unique, func(c indexColumn) string { return quoted(c.Name) }) + ") DO NOTHING"
 }
 
 // Select returns the columns id and body of a row, if it exists. The body is for [Layout.Decode].
