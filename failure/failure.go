@@ -105,7 +105,8 @@ func IsPermanent(err error) bool {
 // above the store's limit only if the record had at most 128 bytes, or a sixteenth of that write. If you write the Write of a
 // fold, report a full record with an error from [New].
 //
-// Like [IsNotWritten], it knows nothing of earlier calls, such as one to a build with higher limits.
+// Like [IsNotWritten], it knows nothing of earlier calls, such as one to a build with higher limits. An input that has
+// violated a constraint of postgres.OpenTable may succeed once other data has changed.
 func IsBadInput(err error) bool {
 	blamesInput := ask(err, badInput.BadInput, either)
 	return blamesInput && IsPermanent(err) && IsNotWritten(err)

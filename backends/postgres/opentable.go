@@ -31,20 +31,23 @@ type Table struct {
 // Row is a struct whose fields match columns as for pgx.RowToStructByName, and pgx converts their values. Enums, arrays and
 // domains need no registration, and codecs that you have registered are not used. Other columns get their defaults. Fields
 // for the key and the ID are optional, and are only read. NULL is read as the zero value, and a nil slice or map is written
-// as an empty one if its column is NOT NULL.
+// as an empty one if its column is NOT NULL. A row may have to wait in its record, so it must also be valid for [codec.JSON].
 //
-// Columns round as in any INSERT, and a duplicate gets what they have kept, so round in the step. A trigger must neither
-// skip a row nor change its key or ID. Page and expire the rows with your own SQL, because the Rows, Page and Expire of
-// outbox.Store fail. The ID of a deleted row is forgotten. If a key's last batch has passed through the outbox, its record
-// keeps a copy of those rows until its next commit or its Delete.
+// Columns round as in any INSERT, and a duplicate gets what they have kept, with its times in UTC. So round in the step.
+// A trigger must neither skip a row nor change its key or ID.
+//
+// Page and expire the rows with your own SQL, because the Rows, Page and Expire of outbox.Store fail. The ID of a deleted
+// row is forgotten. If a key's last batch has passed through the outbox, its record keeps a copy of those rows until its
+// next commit or its Delete.
 //
 // # Keys and IDs
 //
 // Their columns are text or varchar with a deterministic collation, uuid, or integers. A key or an ID that its column would
 // change is a bad input: write a UUID in lower case with dashes, and an integer in its shortest form.
 //
-// The table needs a unique index that begins with the two columns, preferably with the key. NOT NULL columns of Row may
-// follow, as partitions by time require. Each lookup then probes every partition.
+// The table needs a unique index that begins with the two columns. Put the key first, or Delete may read the whole table.
+// NOT NULL columns of Row may follow, as partitions by time require. Each lookup probes every partition, unless the table
+// is partitioned by the key alone or by the ID alone.
 //
 // The role needs SELECT and INSERT on the table, and DELETE for the engine's Delete. Row security must not apply to it.
 //
@@ -70,12 +73,13 @@ type Table struct {
 //
 // # The kind
 //
-// The first OpenTable of a kind stores that the kind belongs to a table. It takes over the records of an earlier outbox,
-// but fails if that has left bundled rows: see docs/rows.md#moving-rows-to-a-typed-table. This cannot be undone.
+// The first OpenTable of a kind stores that the kind belongs to a table, which cannot be undone. It rewrites each record of
+// an earlier outbox, but fails if that has left bundled rows: see docs/rows.md#moving-rows-to-a-typed-table. If you later
+// name another table, as after a rename, that must have all the rows.
 //
-// From then on, the engine of [DB.Kind] refuses the kind. In a process that had called [Open] before, and in releases up to
-// 0.14, it cannot decode the existing records, but it can create a key. The table's engine refuses such a key until you have
-// moved its rows in the same way.
+// The engine of [DB.Kind] refuses such a kind. An outbox on that engine in a process that had called [Open] before, or in a
+// release up to 0.14, fails for the existing keys, but can create a new one. The table's engine refuses that key until you
+// have moved its rows in the same way. In those releases, Delete and ferryctl copy do not notice the table.
 func OpenTable[Row any](ctx context.Context, db *DB, kind string, table Table) (durable.Engine, error) {
 	durable.CheckKind(kind)
 	rows := codec.JSON[Row]()
