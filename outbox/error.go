@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/pipeline/blame"
 )
 
 // ErrFull is wrapped by the error of a batch that does not fit beside the rows that wait in its key's outbox.
@@ -24,6 +25,10 @@ type fullError struct {
 
 // isStuck ends the retries of a commit. Each would wait for the failing rows again, and hold up the key's lane.
 func isStuck(err error) bool {
+	if blame.AsksForSplit(err) {
+		return true
+	}
+
 	full, ok := errors.AsType[*fullError](err)
 	return ok && full.stuck
 }

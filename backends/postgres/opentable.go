@@ -58,8 +58,10 @@ type Table struct {
 // ID stays free. A ferry commits the other inputs of the batch. "Errors" in the package's documentation says how a trigger
 // can report an outage instead.
 //
-// A fault of the table fails the batch with a transient error. Such faults are a missing partition, a revoked grant, and a
-// constraint on columns that Row does not have. So let the step reject a time for which no partition will exist.
+// A fault of the table fails the batch with a transient error. Such faults are a revoked grant, and a constraint on columns
+// that Row does not have. A missing partition is one too, but it is not retried, and a ferry fails only its inputs.
+//
+// Keys share transactions, so a refusal makes other writes run again. So does a trigger that locks rows in varying order.
 //
 // Without these options, or if you wrap the engine or its Store, a rejected row waits in its record, as on any table. To end
 // the wait, remove the cause, or insert a row with the same key and ID. A wrapper of the engine should be a
@@ -68,8 +70,8 @@ type Table struct {
 // # Migrations
 //
 // You can add and widen columns while processes run. They notice a changed type at their next statement. While the table
-// is locked, each attempt of a call waits for about Config.LockTimeout, and then fails with a transient error. The waiting
-// calls of a DB leave the application a connection of the pool.
+// is locked, each attempt of a call waits for about Config.LockTimeout, and then fails with a transient error. A caller
+// may reach its deadline during the retries. The waiting calls of a DB leave the application a connection of the pool.
 //
 // # The kind
 //

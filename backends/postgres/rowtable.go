@@ -17,9 +17,6 @@ type rowTable struct {
 	sql    rowTableQueries
 	access rowAccess
 
-	// betweenWrites separates the two writes of a round.
-	betweenWrites []statement
-
 	recordReads *share.Group[*recordRead]
 	settles     *writeGroup[*settleOp]
 	puts        *writeGroup[*putOp]
@@ -35,6 +32,8 @@ type rowAccess interface {
 	submitThrough(ctx context.Context, op *throughOp) error
 	// beginRound makes the first round trip of a round, after which the transaction has a brief lock timeout.
 	beginRound(ctx context.Context, conn *pgx.Conn, serverState, lock, read statement) error
+	// commitRound makes the second.
+	commitRound(ctx context.Context, conn *pgx.Conn, writes []statement) error
 }
 
 // newRowTable starts the workers of its groups.

@@ -64,7 +64,6 @@ func newUserTable(d *DB, layout *columns.Layout) (*userTable, error) {
 	t.beforeRead.sql = "SELECT " + setLockTimeout(briefLockTimeout) + ", " + columns.PinFormats + layout.PinLookups()
 
 	t.rowTable = newRowTable(d, userClauses(layout), t)
-	t.betweenWrites = []statement{pin} // Each write resets the settings of the planner, for its triggers.
 	t.creates = newWriteGroup(d, t.writeThrough)
 	t.updates = newWriteGroup(d, t.writeThrough)
 
@@ -129,6 +128,21 @@ func (t *userTable) beginRound(ctx context.Context, conn *pgx.Conn, serverState,
 	return t.send(ctx, conn, []statement{{sql: begin}, serverState, lock, t.beforeRead}, read)
 }
 
+// commitRound implements [rowAccess].
+func (t *userTable) commitRound(ctx context.Context, conn *pgx.Conn, writes []statement) error {
+	var all []statement
+	for i, write := range writes {
+		if i > 0 {
+			all = append(all, pin) // The last write has reset the planner's settings, for its triggers.
+		}
+		all = append(all, write)
+	}
+
+	err := send(ctx, conn, append(all, statement{sql: checkDeferred}, statement{sql: commit})...)
+	t.forgetIfLost(ctx, conn, err, writes...)
+	return err
+}
+
 // send runs the statement onTable between others, normally in one round trip. The last of before must set a lock timeout.
 // If conn has to prepare onTable, send first begins a transaction with that timeout, even if before begins none.
 func (t *userTable) send(ctx context.Context, conn *pgx.Conn, before []statement, onTable statement, after ...statement) error {
@@ -142,10 +156,18 @@ func (t *userTable) send(ctx context.Context, conn *pgx.Conn, before []statement
 	}
 
 	err := t.db.sendKept(ctx, conn, slices.Concat(before, []statement{onTable}, after), len(before))
-	if err != nil && !isLockTimeout(err) && !mayBeBadRow(err) {
-		t.db.forgetStatement(ctx, conn, onTable.sql)
-	}
+	t.forgetIfLost(ctx, conn, err, onTable)
 	return err
+}
+
+// forgetIfLost makes conn prepare statements again, unless their result err shows that the server still has them.
+func (t *userTable) forgetIfLost(ctx context.Context, conn *pgx.Conn, err error, statements ...statement) {
+	if err == nil || isLockTimeout(err) || mayBeBadRow(err) {
+		return
+	}
+	for _, s := range statements {
+		t.db.forgetStatement(ctx, conn, s.sql)
+	}
 }
 
 // whileLocked repeats try while a lock blocks it, for about Config.LockTimeout.

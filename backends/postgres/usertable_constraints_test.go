@@ -257,3 +257,60 @@ func TestTableBlamesNoInputForARowThatArrivesDuringItsCommit(t *testing.T) {
 
 	assert.Equal(t, s.rows(), "a:1 b:7")
 }
+
+func TestTableFailsOnlyTheInputsThatHaveNoPartition(t *testing.T) {
+	t.Parallel()
+	for name, config := range judgingConfigs {
+		t.Run(name, func(t *testing.T) {
+			s := newStockTable(t, movementsByTime+"ALTER TABLE SCHEMA.movement DETACH PARTITION SCHEMA.early", nil)
+			s.book(config, "k", "first")
+			old := movementOf("k old")
+			old.At = old.At.AddDate(-10, 0, 0)
+			batch := []movement{movementOf("k1"), old, movementOf("k2"), movementOf("k3")}
+
+			// Retries would hold up the key.
+			_, err := movementsWith(config).Provide(s.store).Call(t.Context(), "k", batch)
+			assert.ErrorContains(t, err, "attempts: 1)")
+			_, divisible := failure.Divide(err)
+			assert.Equal(t, divisible, true)
+
+			lanes := s.lanesByID(config)
+			var callers sync.WaitGroup
+			for _, m := range batch {
+				callers.Go(func() {
+					_, err := lanes.Submit(t.Context(), m)
+					assert.Equal(t, err != nil, m == old)
+					assert.Equal(t, failure.IsPermanent(err), false)
+				})
+			}
+			callers.Wait()
+
+			s.run("ALTER TABLE SCHEMA.movement ATTACH PARTITION SCHEMA.early DEFAULT")
+			assert.Value(lanes.Submit(t.Context(), old))
+			s.wantNumbered(1 + len(batch))
+		})
+	}
+}
+
+// Parsing and planning the write again would cost the server more than the refused write itself.
+func TestTableKeepsItsStatementsAfterABadInput(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements, nil)
+	s.config.MaxViewConns = 2 // This allows rounds on one connection.
+	s = s.anotherProcess(func(c *pgxpool.Config) { c.MaxConns = 1 })
+
+	prepared := func() (times string) {
+		const sql = `SELECT string_agg(prepare_time::text, ' ' ORDER BY prepare_time) FROM pg_prepared_statements WHERE statement ~ 'AS\sparsed'`
+		assert.Must(t, s.db.Pool().QueryRow(t.Context(), sql).Scan(&times))
+		return times
+	}
+	bad := movementOf("bad")
+	bad.Warehouse = 9
+
+	for key, config := range map[string]outbox.Config{"rounds": sharedKeys, "groups": writeThrough} {
+		assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(config, key, bad))), true)
+		before := prepared()
+		assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(config, key, bad))), true)
+		assert.Equal(t, prepared(), before)
+	}
+}

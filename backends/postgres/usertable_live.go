@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/postgres/internal/columns"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
@@ -104,6 +105,8 @@ func (l *liveTable) use(ctx context.Context, request func(*userTable) error) err
 			continue
 		case !fromServer:
 			return &backends.Error{Class: backends.ErrRefused, Err: err}
+		case isMissingPartition(pgErr):
+			return l.fault(fmt.Errorf("%w: %w", hint.ErrNoPartition, pgErr))
 		case blamesRow(pgErr, table.layout):
 			return badRow(pgErr)
 		}
@@ -150,17 +153,20 @@ func (l *liveTable) judgeConstraint(ctx context.Context, layout *columns.Layout,
 	return l.fault(pgErr)
 }
 
-// blamesRow judges an error other than that of a named constraint, on a table that has just passed its checks.
+func isMissingPartition(pgErr *pgconn.PgError) bool {
+	const checkViolation = "23514"
+	return pgErr.Code == checkViolation && pgErr.ConstraintName == "" && !isRaised(pgErr)
+}
+
+// blamesRow judges the remaining errors, on a table that has just passed its checks.
 func blamesRow(pgErr *pgconn.PgError, layout *columns.Layout) bool {
-	const notNullViolation, checkViolation = "23502", "23514"
+	const notNullViolation = "23502"
 
 	switch {
 	case !mayBeBadRow(pgErr):
 		return false
 	case isRaised(pgErr):
 		return true
-	case pgErr.Code == checkViolation && pgErr.ConstraintName == "": // No partition takes the row.
-		return false
 	case pgErr.Code == notNullViolation && pgErr.ColumnName != "":
 		return layout.DependsOnRow(pgErr.ColumnName)
 	}

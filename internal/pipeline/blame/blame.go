@@ -37,3 +37,15 @@ type CulpritError[ID comparable] struct {
 
 func (e *CulpritError[ID]) Error() string { return e.Err.Error() }
 func (e *CulpritError[ID]) Unwrap() error { return e.Err }
+
+// SplitError is the transient error of a write that may succeed at once with only some of its inputs.
+type SplitError struct{ Err error }
+
+func (e *SplitError) Error() string { return e.Err.Error() }
+func (e *SplitError) Unwrap() error { return e.Err }
+
+// AsksForSplit reports whether err wraps a [*SplitError].
+func AsksForSplit(err error) bool {
+	_, ok := errors.AsType[*SplitError](err)
+	return ok
+}

@@ -2,6 +2,7 @@ package hint
 
 import (
 	"context"
+	"errors"
 	"reflect"
 )
 
@@ -14,6 +15,10 @@ type TypedEngine interface {
 	// RowType returns the type whose fields are the columns.
 	RowType() reflect.Type
 }
+
+// ErrNoPartition is wrapped by a transient refusal of a [TypedEngine] that may concern only some of the rows, and that is
+// unlikely to end within a call's retries.
+var ErrNoPartition = errors.New("a partition is missing")
 
 // TypedRow is a row that is not encoded.
 type TypedRow[Row any] struct {
