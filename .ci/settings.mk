@@ -22,6 +22,9 @@ ifeq ($(filter bench,$(MAKECMDGOALS)),)
 export GOGC ?= 400
 endif
 
+# The fake keeps gigabytes of cells in memory, so five times the live heap would not fit.
+sheets-month: export GOGC := 100
+
 # Type checkers spend much of their time collecting garbage.
 lint api: export GOGC := 300
 lint api: export GOMEMLIMIT := 3GiB
