@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270101105625-73d587598db7
+	github.com/goferry/goferry v0.0.0-20270101150149-243c82f85624
 	modernc.org/sqlite v1.62.0
 )
 
