@@ -62,8 +62,16 @@ func untagged(record durable.StoredRecord) (durable.StoredRecord, error) {
 // checkNotTagged refuses a table's record to a bundled engine whose DB has not seen the claim. Without the record's fence,
 // its caller can neither overwrite nor delete it.
 func checkNotTagged(record durable.StoredRecord) error {
-	if bytes.HasPrefix(record.Body, []byte(tagPrefix)) {
-		return &backends.Error{Class: backends.ErrRefused, Err: errTagged}
+	if !bytes.HasPrefix(record.Body, []byte(tagPrefix)) {
+		return nil
 	}
-	return nil
+
+	// The body of another store may happen to begin like the tag.
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(record.Body, &fields) // What is not JSON has no fields.
+	delete(fields, tagField)
+	if !areOutboxFields(fields) {
+		return nil
+	}
+	return &backends.Error{Class: backends.ErrRefused, Err: errTagged}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
@@ -85,4 +86,20 @@ func TestTableDoesNotDenyADuplicateThatItCannotRead(t *testing.T) {
 		assert.Equal(t, failure.IsNotWritten(err), false)
 		assert.Equal(t, s.book(config, "k", "a").Row.Number, 1)
 	}
+}
+
+// Earlier releases could store such a body, and users may choose the keys of a map.
+func TestTableTagIsNotSeenInTheRecordOfAnotherStore(t *testing.T) {
+	t.Parallel()
+	const body = `{"rowsInTable":true,"theme":"dark"}`
+	settings := newDB(t, nil).Engine("settings")
+	assert.Value(settings.Commit(t.Context(), "k", 0, durable.StoredRecord{Body: []byte(body)}))
+
+	record, err := settings.Read(t.Context(), "k")
+	assert.NoError(t, err)
+	assert.Equal(t, string(record.Body), body)
+
+	record, _, err = settings.ReadWithRows(t.Context(), "k", []string{"a"})
+	assert.NoError(t, err)
+	assert.Equal(t, string(record.Body), body)
 }
