@@ -19,6 +19,7 @@ var releases = []string{
 	"7337d578b92f708c23c61386abe10c6e2772b7c0",
 	"defef71edcb106cf09032a6d2b2afc31c31c2bcb",
 	"a9de4513a841d227fb1cdbbb4136975ec233da22",
+	"5125c02e695fd6d81abbf44c928324c1303975ee",
 }
 
 // redefined has the directories whose examples in 0.1 use a name that 0.2 defines differently. No code can satisfy
