@@ -101,10 +101,11 @@ func (b *bound[R, E, K, I, ID, S, O]) readStatus(ctx context.Context, key K, id 
 	defer failure.Recover(&err)
 
 	var record S
+	readCtx := callctx.WithStoredOnly[S](ctx, key)
 	if b.w.Fold.ReadFor != nil {
-		record, err = b.w.Fold.ReadFor(b.env, ctx, key, []ID{id})
+		record, err = b.w.Fold.ReadFor(b.env, readCtx, key, []ID{id})
 	} else {
-		record, err = b.w.Fold.Read(b.env, ctx, key)
+		record, err = b.w.Fold.Read(b.env, readCtx, key)
 	}
 	if err != nil {
 		return Unknown, err
