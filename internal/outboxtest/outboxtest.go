@@ -54,7 +54,7 @@ func ReceiptOf(id string) Receipt {
 	return Receipt{Payment: Payment{ID: id, Cents: len(id)}, After: Account{Entries: 1, Cents: 2}}
 }
 
-// Test runs the kit and the simulation, each with this many histories. open returns an empty store, whose
+// Test runs the kit and the simulation, each with this many histories, and then [States]. open returns an empty store, whose
 // name it is given.
 func Test(t *testing.T, histories int, open func(name string) *outbox.Store[Receipt]) {
 	t.Helper()
@@ -70,6 +70,7 @@ func Test(t *testing.T, histories int, open func(name string) *outbox.Store[Rece
 	})
 
 	t.Run("simulation", func(t *testing.T) { Simulate(t, histories, open("outbox-simulation")) })
+	t.Run("states", func(t *testing.T) { States(t, open("outbox-states")) })
 }
 
 // OnEngines is [Test] on the engines that kind returns.
