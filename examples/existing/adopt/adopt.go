@@ -1,0 +1,120 @@
+// Package adopt moves the bookings of a running application to an outbox, and back: see docs/existing.md#adopting-a-table.
+//
+// This file is the new code, and old.go is what it replaces. switch.go chooses between them while both are deployed.
+package adopt
+
+import (
+	"context"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/outbox"
+)
+
+// The reasons why a posting is rejected.
+var (
+	ErrNoID    = errors.New("the posting has no ID")
+	ErrUnknown = errors.New("unknown account")
+	ErrFunds   = errors.New("insufficient funds")
+)
+
+// Posting pays into an account, or with negative cents out of it.
+type Posting struct {
+	Account, ID string
+	Cents       int64
+}
+
+// Wallet is the state of an account.
+type Wallet struct {
+	Balance int64
+	// Unknown makes the step reject every posting. Such a state is never stored, so the account can still be opened later.
+	Unknown bool `json:",omitempty"`
+}
+
+// Entry has the columns of the table entry that the step sets.
+type Entry struct {
+	Cents, Balance int64
+	Ferried        bool // Only a switch without downtime needs it: see prepare.sql.
+}
+
+func book(w Wallet, p Posting) (next Wallet, row Entry, rejection error) {
+	switch {
+	case p.ID == "":
+		return w, Entry{}, ErrNoID
+	case w.Unknown:
+		return w, Entry{}, ErrUnknown
+	case w.Balance+p.Cents < 0:
+		return w, Entry{}, ErrFunds
+	}
+
+	w.Balance += p.Cents
+	return w, Entry{Cents: p.Cents, Balance: w.Balance, Ferried: true}, nil
+}
+
+// Bank books postings. It is safe for concurrent use.
+type Bank struct {
+	pool  *pgxpool.Pool
+	table outbox.Table[Entry]
+	write outbox.Pipeline[Wallet, Posting, Entry]
+	lanes *ferry.Ferry[string, Posting, outbox.Outcome[Entry]]
+}
+
+// Open returns a bank on the tables of schema.sql. config must have SharedKeys or WriteThrough, so that the constraints and
+// the trigger can refuse a posting before it is committed. No row then waits for a sweeper.
+func Open(ctx context.Context, pool *pgxpool.Pool, db *postgres.DB, config outbox.Config) (*Bank, error) {
+	engine, err := postgres.OpenTable[Entry](ctx, db, "accounts", postgres.Table{Name: "entry", Key: "account", ID: "id"})
+	if err != nil {
+		return nil, err
+	}
+	table := outbox.OnEngine[Entry](engine)
+
+	write := outbox.New(func(p Posting) string { return p.ID }, book, config)
+	write = outbox.StartFrom(write, func(ctx context.Context, account string) (w Wallet, err error) {
+		err = pool.QueryRow(ctx, "SELECT balance FROM account WHERE id = $1", account).Scan(&w.Balance)
+		if errors.Is(err, pgx.ErrNoRows) {
+			return Wallet{Unknown: true}, nil // The step rejects it. An error would be retried.
+		}
+		return w, err
+	})
+
+	lanes := ferry.PerKey(ferry.Config{}, func(p Posting) string { return p.Account }, write.Provide(table).Call)
+	return &Bank{pool: pool, table: table, write: write, lanes: lanes}, nil
+}
+
+// Close waits for the postings that are in flight.
+func (b *Bank) Close(ctx context.Context) error { return b.lanes.Close(ctx) }
+
+// BookWithOutbox returns the balance after p. A duplicate gets its first answer, even if the old code has booked it.
+func (b *Bank) BookWithOutbox(ctx context.Context, p Posting) (balance int64, err error) {
+	outcome, err := b.lanes.Submit(ctx, p)
+	if err != nil {
+		return 0, err
+	}
+	return outcome.Result.Row.Balance, outcome.Result.Rejection
+}
+
+// Correct sets the state of an account to its column balance, which the trigger must have kept current. If a posting comes
+// between, it fails with a conflict, and can be called again.
+func (b *Bank) Correct(ctx context.Context, account string) error {
+	record, err := b.write.Fold.Read(b.table, ctx, account)
+	if err != nil {
+		return err
+	}
+	if record.State.Unknown {
+		return ErrUnknown
+	}
+
+	// The record is read first, so that the write fails if this balance is out of date.
+	next := record
+	err = b.pool.QueryRow(ctx, "SELECT balance FROM account WHERE id = $1", account).Scan(&next.State.Balance)
+	if err != nil {
+		return err
+	}
+
+	_, err = b.write.Fold.Write(b.table, ctx, account, record, next)
+	return err
+}
