@@ -16,13 +16,16 @@ var integerBits = map[uint32]int{pgtype.Int2OID: 16, pgtype.Int4OID: 32, pgtype.
 
 // checkKeepsNames fails unless c stores the names that checkName accepts exactly, and keeps them apart.
 func (c *column) checkKeepsNames() error {
+	const caution = "Add a column for that if other queries or constraints rely on how this one compares"
 	isText := c.OID == pgtype.TextOID || c.OID == pgtype.VarcharOID
 
 	switch {
 	case !isText && c.OID != pgtype.UUIDOID && integerBits[c.OID] == 0:
-		return fmt.Errorf("the column %q is a %s, which can take two names for one: make it text, varchar, uuid or an integer", c.Name, c.Type)
+		return fmt.Errorf("the column %q is a %s, which can take two names for one: make it text, varchar, uuid or an integer. %s",
+			c.Name, c.Type, caution)
 	case !c.IsDeterministic:
-		return fmt.Errorf(`the collation of the column %q can take two names for one: give it a deterministic one, such as "C"`, c.Name)
+		return fmt.Errorf(`the collation of the column %q can take two names for one: give it a deterministic one, such as "C". %s`,
+			c.Name, caution)
 	}
 	return nil
 }
