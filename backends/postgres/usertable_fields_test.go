@@ -3,10 +3,12 @@ package postgres_test
 import (
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -130,6 +132,7 @@ func throughField(t *testing.T, description string, value any) (any, error) {
 	return row.Field(0).Interface(), err
 }
 
+// A value that pgx keeps comes back unchanged. Any other that is written can at least be read.
 func TestTableKeepsWhatPgxKeeps(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -151,6 +154,8 @@ func TestTableKeepsWhatPgxKeeps(t *testing.T) {
 		pgtype.Timestamp{Time: day, Valid: true}, pgtype.Point{Valid: true}, pgtype.Bits{Bytes: []byte{128}, Len: 2, Valid: true},
 		pgtype.Hstore{"a": nil}, pgtype.FlatArray[int32]{1}, pgtype.Interval{Days: 1, Valid: true},
 		pgtype.Range[int32]{Upper: 2, LowerType: pgtype.Inclusive, UpperType: pgtype.Exclusive, Valid: true},
+		0, int64(-19_000_000), []int64{-19_000_000, 0}, pgtype.Int8{Int64: 19_000_000, Valid: true}, []pgtype.Int8{{Int64: 19, Valid: true}, {}},
+		sql.NullInt64{Int64: 19_000_000, Valid: true}, valueTags{"a": "b"}, &valueTags{"a": "b"},
 	}
 
 	db := newDB(t, nil)
@@ -159,19 +164,65 @@ func TestTableKeepsWhatPgxKeeps(t *testing.T) {
 	defer conn.Close(t.Context())
 
 	const types = `text varchar(20) char(3) "char" bool int2 int8 oid float4 float8 numeric bytea uuid json jsonb xml date time timestamp
-		timestamptz interval inet cidr macaddr bit(2) point int4range int[] text[] uuid[] numeric[] SCHEMA.mood SCHEMA.mood[]`
+		timestamptz interval inet cidr macaddr bit(2) point int4range int[] text[] uuid[] numeric[] SCHEMA.mood SCHEMA.mood[]
+		numeric(12,2) numeric(12,2)[]`
+
+	var compared, read int
 	for typ := range strings.FieldsSeq(types) {
 		description := describeFields(t, db, "v "+typ)
 		for _, value := range values {
+			got, err := throughField(t, description, value)
+			if err == nil {
+				read++
+			}
+			if errors.Is(err, backends.ErrUndecodable) && !isLostInColumn(value, typ) {
+				t.Errorf("a %T in %s is written, but cannot be read", value, typ)
+			}
 			if !pgxKeepsValue(t, conn, db.In(typ), value) {
 				continue
 			}
 
-			got, err := throughField(t, description, value)
+			compared++
 			if err != nil || !reflect.DeepEqual(got, value) {
 				t.Errorf("a %T in %s: got %v and %v, want %v", value, typ, got, err, value)
 			}
 		}
+	}
+
+	if compared < 400 || read < 500 {
+		t.Errorf("only %d pairs were compared, and %d read", compared, read)
+	}
+}
+
+// isLostInColumn lists the pairs in which the text of a Valuer is cut, wrapped or taken for something else, and those
+// whose Scanner rejects what its own Valuer gives. pgx reads none of them.
+func isLostInColumn(value any, typ string) bool {
+	var types []string
+	switch value.(type) {
+	case valueDay:
+		types = []string{"text", "varchar(20)", "bytea", "macaddr"}
+	case valueDecimal:
+		types = []string{"char(3)", "bool", "cidr"}
+	case pgtype.Point:
+		types = []string{"int4range"}
+	}
+	return typ == `"char"` || typ == "xml" || slices.Contains(types, typ)
+}
+
+// pgx itself reads only some of these.
+func TestTableReadsWholeNumbersExactly(t *testing.T) {
+	t.Parallel()
+	const large = 1<<62 + 1
+	description := describeFields(t, newDB(t, nil), "v numeric(30, 2)")
+
+	for _, value := range []any{int64(-large), pgtype.Int8{Int64: large, Valid: true}, sql.NullInt64{Int64: 100, Valid: true}, new(valueLimit(large))} {
+		got, err := throughField(t, description, value)
+		assert.NoError(t, err)
+		assert.DeepEqual(t, got, value)
+
+		row := rowWithField(value)
+		layout := assert.Value(columns.Match(description, "k", "i", row.Type()))
+		assert.ErrorIs(t, layout.Decode([]byte("(19.05)"), row), backends.ErrUndecodable)
 	}
 }
 

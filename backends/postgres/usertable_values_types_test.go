@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"database/sql/driver"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -107,6 +108,12 @@ func (d *valueDay) Scan(src any) error {
 	d.Year, d.Month, d.Day = src.(time.Time).Date()
 	return nil
 }
+
+// valueTags is like the JSON fields of many models, whose Scan takes only bytes.
+type valueTags map[string]string
+
+func (t valueTags) Value() (driver.Value, error) { return json.Marshal(t) }
+func (t *valueTags) Scan(src any) error          { return json.Unmarshal(src.([]byte), t) }
 
 type (
 	valueLabel string
