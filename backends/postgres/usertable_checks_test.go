@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"cmp"
+	"fmt"
 	"reflect"
 	"regexp"
 	"strings"
@@ -80,6 +81,7 @@ func (a checkedApp) wantWorking(t *testing.T) {
 func TestTableChecksHaveRemedies(t *testing.T) {
 	t.Parallel()
 	const noIndex = "needs a valid unique index"
+	const bypass = "ALTER ROLE app BYPASSRLS" // Only the DB uses this role.
 
 	// Without a remedy, the test runs the statement with which the error ends.
 	tests := []struct{ name, ddl, want, remedy string }{
@@ -88,8 +90,8 @@ func TestTableChecksHaveRemedies(t *testing.T) {
 		{"unlogged", checkedPlain + "ALTER TABLE app.t SET UNLOGGED", "unlogged", ""},
 		{"unlogged partition", checkedNestedWithKey + "ALTER TABLE app.leaf SET UNLOGGED", "unlogged", ""},
 		{"rule", checkedPlain + "CREATE RULE r AS ON UPDATE TO app.t DO INSTEAD NOTHING", "has a rule", "DROP RULE r ON app.t"},
-		{"row security", checkedPlain + "ALTER TABLE app.t ENABLE ROW LEVEL SECURITY", "row security", ""},
-		{"forced row security", checkedPlain + "ALTER TABLE app.t OWNER TO app, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY", "row security", ""},
+		{"row security", checkedPlain + "ALTER TABLE app.t ENABLE ROW LEVEL SECURITY", "row security", bypass},
+		{"forced row security", checkedPlain + "ALTER TABLE app.t OWNER TO app, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY", "row security", bypass},
 
 		{"no key", checkedPlain + `ALTER TABLE app.t RENAME sku TO "SKU"`, "two of its columns", `ALTER TABLE app.t RENAME "SKU" TO sku`},
 		{"padded key", checkedPlain + "ALTER TABLE app.t ALTER sku TYPE char(9)", "two names for one", "ALTER TABLE app.t ALTER sku TYPE text"},
@@ -105,7 +107,9 @@ func TestTableChecksHaveRemedies(t *testing.T) {
 
 		{"no index", checkedBare, noIndex, ""},
 		{"not unique", checkedBare + "CREATE INDEX ON app.t (sku, id)", noIndex, ""},
-		{"only the ID", checkedBare + "CREATE UNIQUE INDEX ON app.t (id) INCLUDE (sku)", noIndex, ""},
+		{"deferrable ID", checkedBare + "ALTER TABLE app.t ADD UNIQUE (id) DEFERRABLE", noIndex, ""},
+		{"ID with other operators", checkedBare + "CREATE UNIQUE INDEX ON app.t (id text_pattern_ops)", noIndex, ""},
+		{"ID and time", checkedBare + "CREATE UNIQUE INDEX ON app.t (id, at)", noIndex, ""},
 		{"partial", checkedBare + "CREATE UNIQUE INDEX ON app.t (sku, id) WHERE number > 1", noIndex, ""},
 		{"expression", checkedBare + "CREATE UNIQUE INDEX ON app.t (sku, id, lower(note))", noIndex, ""},
 		{"other collation", checkedBare + `CREATE UNIQUE INDEX ON app.t (sku COLLATE "POSIX", id)`, noIndex, ""},
@@ -143,10 +147,36 @@ func TestTableChecksHaveRemedies(t *testing.T) {
 	}
 }
 
+func TestTableAdviceSparesTheApplication(t *testing.T) {
+	t.Parallel()
+	a := newCheckedApp(t)
+	adviceFor := func(ddl string) string {
+		a.create(t, ddl)
+		return fmt.Sprint(assert.Err(postgres.OpenTable[movement](t.Context(), a.db, "stock", a.table())))
+	}
+
+	for _, unique := range []string{"(warehouse, sku, id)", "(warehouse, id) DEFERRABLE"} {
+		advice := adviceFor(checkedBare + "ALTER TABLE app.t ADD UNIQUE " + unique)
+		assert.Contains(t, advice, `"warehouse"`, "tenant/owner")
+		assert.NotContains(t, advice, "CREATE")
+	}
+	assert.Contains(t, adviceFor(checkedBare), "tenant/owner", "CREATE")
+
+	advice := adviceFor(checkedPlain + "ALTER TABLE app.t ENABLE ROW LEVEL SECURITY")
+	assert.Contains(t, advice, "a new role")
+	assert.NotContains(t, advice, "ALTER")
+
+	advice = adviceFor(checkedPlain + "ALTER TABLE app.t ADD withheld text; REVOKE ALL ON app.t FROM app")
+	run(t, admin, regexp.MustCompile("GRANT .*").FindString(advice))
+	a.wantWorking(t)
+	assert.ErrorContains(t, assert.Err(a.db.Pool().Exec(t.Context(), a.in("SELECT withheld FROM app.t"))), "42501")
+}
+
 func TestTableChecksPassHealthyTables(t *testing.T) {
 	t.Parallel()
 	tests := map[string]string{
 		"ID first":             checkedBare + "CREATE UNIQUE INDEX ON app.t (id DESC, sku NULLS FIRST) INCLUDE (note)",
+		"only the ID":          checkedBare + "CREATE UNIQUE INDEX ON app.t (id) INCLUDE (sku)",
 		"surrogate key":        checkedBare + "ALTER TABLE app.t ADD more int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, ADD UNIQUE (sku, id)",
 		"other columns":        checkedPlain + "ALTER TABLE app.t ADD a date NOT NULL DEFAULT now(), ADD b int NOT NULL GENERATED ALWAYS AS (number) STORED",
 		"serial with a field":  checkedPlain + "ALTER TABLE app.t DROP number, ADD number serial",

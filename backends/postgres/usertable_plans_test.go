@@ -35,6 +35,10 @@ var tableShapes = []tableShape{
 	{names: "varchar(40)", unique: "key, id", partitionBy: "HASH (key)", partitions: 2},
 	{names: "int", unique: "key, id", partitionBy: "HASH (id)", partitions: 2},
 	{names: "code", unique: "id, key", partitionBy: "HASH (key)", partitions: 2},
+
+	{names: "text", unique: "id"},
+	{names: "uuid", unique: "id DESC"},
+	{names: "code", unique: "id", partitionBy: "HASH (id)", partitions: 2},
 }
 
 // temptingIndexes are those with which the planner could find a row, at the cost of reading many others.
@@ -71,6 +75,9 @@ func (s tableShape) create(otherIndexes []string) []string {
 
 func (s tableShape) isHashed() bool { return strings.HasPrefix(s.partitionBy, "HASH") }
 
+// sharesIDs reports whether two keys can have the same ID.
+func (s tableShape) sharesIDs() bool { return strings.Contains(s.unique, "key") }
+
 func (s tableShape) name(n int) string {
 	if s.names == "uuid" {
 		return numberedUUID(n)
@@ -102,7 +109,7 @@ func openPlanned(t *testing.T, connString string, shape tableShape) plannedTable
 	return plannedTable{t, shape, engine, plans}
 }
 
-// use runs every statement with the key 0, which has many IDs, and most with the ID 0, which many keys have. Its other
+// use runs every statement with the key 0, which has many IDs, and most with the ID 0, which many keys may have. Its other
 // keys and IDs have the numbers after last.
 func (p plannedTable) use(last int) {
 	ctx, hot := p.t.Context(), p.shape.name(0)
@@ -116,7 +123,12 @@ func (p plannedTable) use(last int) {
 		write := outbox.New(identity[string], step, config).Provide(outbox.OnEngine[plannedRow](p.engine))
 		cold := fresh()
 		for _, key := range []string{hot, cold} {
-			for _, ids := range [][]string{{fresh()}, {fresh()}, {fresh(), hot}, {hot}} {
+			repeated := hot
+			if !p.shape.sharesIDs() {
+				repeated = key
+			}
+
+			for _, ids := range [][]string{{fresh()}, {fresh()}, {fresh(), repeated}, {repeated}} {
 				assert.Must(p.t, assert.Value(write.Call(ctx, key, ids))[0].Err)
 			}
 		}
@@ -195,7 +207,10 @@ func TestTablePlans(t *testing.T) {
 				early, late := openPlanned(t, connString, shape), openPlanned(t, connString, shape)
 				early.use(10_000)
 
-				setup(shape.fill("0", "n", 1, 3000), shape.fill("n", "0", 1, 3000))
+				setup(shape.fill("0", "n", 301, 3300))
+				if shape.sharesIDs() {
+					setup(shape.fill("n", "0", 1, 3000))
+				}
 				early.check("planned before the growth", 20_000)
 				late.check("planned after the growth", 30_000)
 
