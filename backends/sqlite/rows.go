@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
-	"time"
 
 	"github.com/goferry/goferry/internal/stable/rowstore"
-	"github.com/goferry/goferry/schedule"
 )
 
 var _ rowstore.Pager = engine{}
@@ -93,21 +92,16 @@ func (e engine) CountRows(ctx context.Context, key string) (count int, err error
 	return count, e.classifyRead(err)
 }
 
-// RemoveUnchanged implements [rowstore.Remover], in one transaction. Like writeInPages, it then sleeps for as long as
-// that took. Other processes poll for the file's lock, and might otherwise never find it free during an expiry.
+// RemoveUnchanged implements [rowstore.Remover], in one transaction.
 func (e engine) RemoveUnchanged(ctx context.Context, rows []rowstore.Row) (int, error) {
-	began := time.Now()
-
 	var removed int
-	err := e.submitWrite(ctx, "", 0, func(tx *tx) (err error) {
+	err := e.writeAndPause(ctx, 0, func(tx *tx) (err error) {
 		removed, err = tx.deleteUnchanged(e.kind, rows)
 		return err
 	})
 	if err != nil {
 		return 0, err // The write may still be running, and set removed.
 	}
-
-	schedule.Sleep(ctx, time.Since(began))
 	return removed, nil
 }
 
@@ -132,4 +126,24 @@ func (t *tx) deleteUnchanged(kind string, rows []rowstore.Row) (removed int, err
 		removed += int(changed)
 	}
 	return removed, nil
+}
+
+// ReplaceBodies is that of [rowstore.TableReader], in one transaction. An expiry prefers it to a Commit for each record.
+func (e engine) ReplaceBodies(ctx context.Context, records []rowstore.Record) error {
+	largest := 0
+	for _, record := range records {
+		largest = max(largest, len(record.Key)+len(record.Body))
+	}
+
+	return e.writeAndPause(ctx, largest, func(tx *tx) error {
+		const pending = false
+		for _, record := range records {
+			args := []any{leastFence(), pending, nowMillis(), record.Body, e.kind, record.Key, int64(record.Fence)}
+			err := tx.scanRow(updateRecord, args, new(int64), new(bool))
+			if err != nil && !errors.Is(err, errConflict) {
+				return err
+			}
+		}
+		return nil
+	})
 }

@@ -1,15 +1,18 @@
 package sqlite_test
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"testing"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sqlite"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/outbox"
 )
 
 func TestPagesAndExpiry(t *testing.T) {
@@ -52,4 +55,49 @@ func TestRemoveUnchangedSparesARowWithAReusedSeq(t *testing.T) {
 		assert.Equal(t, rows[0].Seq, 1)
 		assert.Equal(t, assert.Value(pager.RemoveUnchanged(ctx, rows)), 1)
 	}
+}
+
+func TestAnExpiryRewritesRecordsTogether(t *testing.T) {
+	t.Parallel()
+
+	const keys = 40
+	ctx, db := t.Context(), open(t, newFile(t), sqlite.Config{})
+	engine := db.Kind("test")
+	for key := range keys {
+		assert.Value(engine.Commit(ctx, fmt.Sprint(key), 0, durable.StoredRecord{Body: []byte(outboxtest.IdleRecord)}))
+	}
+
+	before := db.Stats().Transactions
+	assert.Value(outbox.OnEngine[int](engine).Expire(ctx, func(string, outbox.Entry[int]) bool { return true }))
+	assert.Equal(t, db.Stats().Transactions-before, 1)
+
+	for key := range keys {
+		assert.Equal(t, string(assert.Value(engine.Read(ctx, fmt.Sprint(key))).Body), `{"version":1,"state":0}`)
+	}
+}
+
+func TestReplaceBodiesSkipsChangedRecords(t *testing.T) {
+	t.Parallel()
+
+	type replacer interface {
+		ReplaceBodies(context.Context, []rowstore.Record) error
+	}
+	ctx, engine := t.Context(), open(t, newFile(t), sqlite.Config{}).Kind("test")
+	read := func(key string) durable.StoredRecord { return assert.Value(engine.Read(ctx, key)) }
+
+	var records []rowstore.Record
+	for _, key := range []string{"written", "deleted", "idle"} {
+		stored := assert.Value(engine.Commit(ctx, key, 0, durable.StoredRecord{Body: []byte("old")}))
+		records = append(records, rowstore.Record{Key: key, Fence: uint64(stored.Fence), Body: []byte("replaced")})
+	}
+	idle := read("idle")
+	assert.Value(engine.Commit(ctx, "written", read("written").Fence, durable.StoredRecord{Body: []byte("newer")}))
+	assert.Must(t, engine.Delete(ctx, "deleted", read("deleted").Fence))
+
+	assert.Must(t, engine.(replacer).ReplaceBodies(ctx, records))
+
+	assert.Equal(t, string(read("written").Body), "newer")
+	assert.Equal(t, read("deleted").Fence, 0)
+	assert.Equal(t, string(read("idle").Body), "replaced")
+	assert.ErrorIs(t, assert.Err(engine.Commit(ctx, "idle", idle.Fence, idle)), backends.ErrConflict)
 }

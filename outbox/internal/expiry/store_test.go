@@ -48,7 +48,8 @@ func newStore(keys, rows, width int) *store {
 
 // sorts has a way to present a store as each sort of engine that lists its keys.
 var sorts = map[string]func(*store) durable.Engine{
-	"Surveyor": func(s *store) durable.Engine { return s },
+	"Surveyor":     func(s *store) durable.Engine { return s },
+	"bodyReplacer": func(s *store) durable.Engine { return replacer{s} },
 	"Pager": func(s *store) durable.Engine {
 		return struct {
 			durable.Engine
