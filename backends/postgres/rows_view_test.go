@@ -43,7 +43,7 @@ func TestRowsViewHasTheRowsOfAnOutboxInOrder(t *testing.T) {
 	db := open(t, admin, config)
 
 	schema := pgx.Identifier{config.Schema}.Sanitize() + "."
-	inSchema := strings.NewReplacer("goferry.", schema, "goferry_rows", schema+"goferry_rows").Replace
+	inSchema := strings.NewReplacer("goferry.", schema, "goferry_rows", schema+"goferry_rows", "goferry_states", schema+"goferry_states").Replace
 	run(t, admin, inSchema(rowsView))
 
 	number := func(n int, _ string) (int, int, error) { return n + 1, n + 1, nil }
