@@ -2,6 +2,7 @@ package reach
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -28,10 +29,22 @@ type Tally[I any] struct {
 type counts struct {
 	verdicts      [Duplicate + 1]int
 	lastRejection error
+	commits       Commits
 }
 
 // Count notes the verdict on an input. rejection may be nil.
 func (t *Tally[I]) Count(input I, verdict Verdict, rejection error) {
+	c := t.countsOf(input)
+	c.verdicts[verdict]++
+	if rejection != nil {
+		c.lastRejection = rejection
+	}
+}
+
+// CountCommits notes what a table has done with an input.
+func (t *Tally[I]) CountCommits(input I, commits Commits) { t.countsOf(input).commits.Add(commits) }
+
+func (t *Tally[I]) countsOf(input I) *counts {
 	kind := "any"
 	if t.Kind != nil {
 		kind = t.Kind(input)
@@ -42,11 +55,7 @@ func (t *Tally[I]) Count(input I, verdict Verdict, rejection error) {
 	}
 	c := cmp.Or(t.kinds[kind], &counts{})
 	t.kinds[kind] = c
-
-	c.verdicts[verdict]++
-	if rejection != nil {
-		c.lastRejection = rejection
-	}
+	return c
 }
 
 // Measure notes a state to which so many accepted inputs have led, and returns its size.
@@ -66,7 +75,13 @@ func (t *Tally[I]) Report(tb rapid.TB) {
 	for _, kind := range slices.Sorted(maps.Keys(t.kinds)) {
 		c := t.kinds[kind]
 		accepted, rejected, duplicates := c.verdicts[Accepted], c.verdicts[Rejected], c.verdicts[Duplicate]
-		tb.Logf("sim: inputs of the kind %q: %d accepted, %d rejected, %d duplicates", kind, accepted, rejected, duplicates)
+
+		// Long histories have no table, so they accept inputs that it would refuse.
+		outcome := fmt.Sprint(accepted, " accepted")
+		if c.commits.HasRefusals() {
+			outcome = c.commits.String() + "; in all histories"
+		}
+		tb.Logf("sim: inputs of the kind %q: %s, %d rejected, %d duplicates", kind, outcome, rejected, duplicates)
 
 		if t.Kind == nil || accepted > 0 || rejected+duplicates < often || slices.Contains(t.ExpectRejected, kind) {
 			continue
