@@ -80,6 +80,14 @@ func (d *DB) beginAndPrepare(ctx context.Context, conn *pgx.Conn, timeout statem
 	if err := send(ctx, conn, append(empty, statement{sql: begin}, timeout)...); err != nil {
 		return err
 	}
+	return d.keepPrepared(ctx, conn, sql)
+}
+
+// keepPrepared prepares sql for the life of conn, if the query mode has prepared statements. A lock timeout must be in force.
+func (d *DB) keepPrepared(ctx context.Context, conn *pgx.Conn, sql string) error {
+	if d.queryMode != pgx.QueryExecModeCacheStatement || conn.PgConn().CustomData()[sql] != nil {
+		return nil
+	}
 	if _, err := conn.Prepare(ctx, sql, sql); err != nil {
 		return err
 	}
