@@ -59,20 +59,28 @@ func TestL190ABrokenTriggerBlamesNoInput(t *testing.T) {
 	}
 }
 
-// The first request has only rows that fail, which must not look like an outage.
+// With the wrapper, the first request has only rows that fail, which must not look like an outage.
 func TestTableLetsOnlyTheRowsWaitThatMeetABrokenTrigger(t *testing.T) {
 	t.Parallel()
-	s := newStockTable(t, plainMovements+audited("(note text NOT NULL)"), nil)
-	write := movementsWith(withoutRetries(outbox.Config{MaxRequest: 2})).Provide(s.store)
+	for _, wrapped := range []bool{false, true} {
+		s := newStockTable(t, plainMovements+audited("(note text NOT NULL)"), nil)
+		var table outbox.Table[movement] = s.store
+		if wrapped {
+			table = struct{ outbox.Table[movement] }{table}
+		}
+		write := movementsWith(outbox.Config{MaxRequest: 2}).Provide(table)
 
-	batch := []movement{secretMovement("a"), secretMovement("b"), secretMovement("c"), movementOf("d")}
-	outcomes := assert.Value(write.Call(t.Context(), "k", batch))
-	assert.Equal(t, outcomes[0].Status, projected.Committed)
-	assert.Equal(t, s.rows(), "d:4")
+		batch := []movement{secretMovement("a"), secretMovement("b"), secretMovement("c"), movementOf("d")}
+		outcomes := assert.Value(write.Call(t.Context(), "k", batch))
+		assert.Equal(t, outcomes[0].Status, projected.Committed)
+		s.book(outbox.Config{}, "k", "e")
+		assert.Equal(t, outcomes[3].Status, projected.Projected)
+		assert.Equal(t, s.rows(), "d:4 e:5")
 
-	s.run("ALTER TABLE SCHEMA.audit ALTER note DROP NOT NULL")
-	assert.Value(write.Resume(t.Context(), "k"))
-	s.wantNumbered(len(batch))
+		s.run("ALTER TABLE SCHEMA.audit ALTER note DROP NOT NULL")
+		assert.Value(write.Resume(t.Context(), "k"))
+		s.wantNumbered(5)
+	}
 }
 
 // Each of these errors has a context, like that of a broken trigger.
