@@ -58,7 +58,7 @@ func needsOperator(err error) bool {
 	if each, ok := any(err).(ferry.InputErrors); ok { // If it is wrapped, it has failed the whole batch.
 		return slices.ContainsFunc(each, needsOperator)
 	}
-	return err != nil && !failure.IsBadInput(err) && !isBadRead(err) && !errors.Is(err, context.Canceled)
+	return err != nil && !blamesInputs(err) && !errors.Is(err, context.Canceled)
 }
 
 // isBadRead reports whether a fold could not read because of a bad key or ID. A ferry does not split such a batch, so if it

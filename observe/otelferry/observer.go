@@ -32,11 +32,13 @@ func Observer(cfg Config) (ferry.Observer, error) {
 		overdue:  i.counter("goferry.batch.overdue", "{batch}", "Calls that had not returned when their callers stopped waiting."),
 		retries:  i.counter("goferry.retries", "{retry}", "Retries in calls."),
 		waste:    i.waste(),
+		inputs:   i.inputCounter(cfg),
 	}
 	if err := i.err(); err != nil {
 		return ferry.Observer{}, err
 	}
 	o.waste.start(o.plain)
+	o.inputs.start()
 	o.failed.Add(context.Background(), 0, o.plain) // Otherwise a rate would miss the first failures.
 	return ferry.Observer{BatchStarted: o.started, BatchEnded: o.ended, Overdue: o.late, Overloaded: o.overloaded}, nil
 }
@@ -52,6 +54,7 @@ type observer struct {
 	overdue        metric.Int64Counter
 	failed         metric.Int64Counter
 	waste          waste
+	inputs         inputCounter
 }
 
 // call is what the observer keeps for a call of the ferry. The context of that call has it, with
@@ -88,6 +91,7 @@ func (o *observer) retried(ctx context.Context, c *call, err error, delay time.D
 
 func (o *observer) ended(ctx context.Context, b ferry.Batch, err error) {
 	o.waste.record(ctx, b, o.plain)
+	o.inputs.record(ctx, b, err)
 	if !b.Split && needsOperator(err) {
 		o.failed.Add(ctx, 1, o.plain)
 	}
