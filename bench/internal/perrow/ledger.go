@@ -41,7 +41,7 @@ type statement struct {
 }
 
 type receipt struct {
-	Number int   `json:"n"`
+	Number int   `json:"n" db:"n"`
 	Cents  int64 `json:"c"`
 }
 

@@ -58,7 +58,9 @@ func (f *fleet) round(ctx context.Context, l replicaLoad, d deployment) (_ load.
 	var assignments []assignment
 	for own := range slices.Chunk(keys[l.keys:], warmKeys) {
 		callers := (l.callers + len(assignments)) / d.processes // These add up to l.callers.
-		assignments = append(assignments, assignment{Database: db, Contender: d.contender, Callers: callers, Keys: keys[:l.keys], WarmKeys: own})
+		assignments = append(assignments, assignment{
+			Database: db, Contender: d.contender, Callers: callers, BadShare: l.badShare, Keys: keys[:l.keys], WarmKeys: own,
+		})
 	}
 	total, err := f.run(assignments)
 	if err != nil {

@@ -27,6 +27,7 @@ func TestReplicasDoTheJob(t *testing.T) {
 	quick := suite.Config{Rounds: 1, Window: load.Window{Measure: 50 * time.Millisecond}}
 	for _, s := range []suite.Suite{
 		replicaSuite("postgres", "PostgreSQL", postgresHost(0), againstTransaction(3, 20)),
+		replicaSuite("refusals", "PostgreSQL", checkingHost(0), refusing(10)),
 		replicaSuite("sqlite", "SQLite", sqliteHost, threeAgainstOne),
 	} {
 		results, err := s.Run(t.Context(), io.Discard, os.TempDir(), quick)
