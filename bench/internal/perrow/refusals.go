@@ -27,8 +27,11 @@ var Refusals = suite.Section{
 const (
 	addCheck = `ALTER TABLE entry ADD CONSTRAINT positive CHECK (cents > 0)`
 
-	// countTyped is countOutbox for rows in the baseline's table.
-	countTyped = `SELECT (SELECT count(*) FROM entry), sum((convert_from(body, 'UTF8')::json #>> '{state,entries}')::int)
+	// createTyped makes the baseline's table with that constraint under another name, because goferry has a table entry too.
+	createTyped = `CREATE TABLE line (account text, id text, n bigint, cents bigint CONSTRAINT positive CHECK (cents > 0), PRIMARY KEY (account, id))`
+
+	// countTyped is countOutbox for rows in that table.
+	countTyped = `SELECT (SELECT count(*) FROM line), sum((convert_from(body, 'UTF8')::json #>> '{state,entries}')::int)
 FROM record WHERE kind = 'accounts'`
 )
 
@@ -53,7 +56,7 @@ func (d database) accountsOf(ctx context.Context, db *postgres.DB) (durable.Engi
 	if !d.Checked {
 		return db.Kind("accounts"), nil
 	}
-	return postgres.OpenTable[receipt](ctx, db, "accounts", postgres.Table{Name: "entry", Key: "account", ID: "id"})
+	return postgres.OpenTable[receipt](ctx, db, "accounts", postgres.Table{Name: "line", Key: "account", ID: "id"})
 }
 
 // submitBad submits an entry that violates addCheck, and reports whether that constraint has refused it.
