@@ -55,6 +55,7 @@ func rejectAll(ctx context.Context, s *session) error {
 		if err == nil && k.Stall != nil {
 			if err = stuck.EntryOf(v.logs, key, stuck.All).RequestRejection(ctx, v.View, s.String("reason")); err == nil {
 				s.report(v, key, "will have its failing commands rejected by the running service")
+				s.Pause(ctx)
 			}
 		}
 		if err != nil {

@@ -81,6 +81,7 @@ func (s *session) redrive(ctx context.Context, do func(view, context.Context, st
 			if retried {
 				s.report(v, key, "will be retried")
 				missing = slices.DeleteFunc(missing, func(name string) bool { return name == key })
+				s.Pause(ctx)
 			}
 		}
 	}

@@ -27,6 +27,9 @@ type Store struct {
 	Close    func() error
 	// Damage is why a program could not open the store, or nil. Such a store is open only for reading.
 	Damage error
+	// Pause lets other processes write. A command that changes many keys while a service may be running calls it after each
+	// change, from any goroutine. It blocks only on SQLite, which does not grant its lock in order.
+	Pause func(context.Context)
 
 	secrets secrets
 }
@@ -58,6 +61,7 @@ func Open(ctx context.Context, address string, create bool) (_ *Store, err error
 		return nil, hidden.hide(err)
 	}
 
+	store.Pause = pauseFor(scheme)
 	store.secrets = hidden
 	store.Damage = hidden.hide(store.Damage)
 	if fromEnvironment {
@@ -100,7 +104,9 @@ func openFile(ctx context.Context, path string, create bool) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	return &Store{path, location, db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close, nil, nil}, nil
+
+	kind := func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }
+	return &Store{Name: path, Location: location, Kinds: db.Kinds, Kind: kind, Close: db.Close}, nil
 }
 
 // public returns the parts of an address that hold no secrets.
@@ -123,7 +129,9 @@ func openEtcd(ctx context.Context, address string, create bool) (*Store, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &Store{public(u), public(u), db.Kinds, func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }, db.Close, nil, nil}, nil
+
+	kind := func(name string) durable.Copier { return db.Kind(name).(durable.Copier) }
+	return &Store{Name: public(u), Location: public(u), Kinds: db.Kinds, Kind: kind, Close: db.Close}, nil
 }
 
 // etcdConfig takes the files for TLS from the parameters cacert, cert and key, as etcdctl has them.
