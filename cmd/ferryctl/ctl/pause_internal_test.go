@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sqlite"
@@ -17,11 +16,6 @@ import (
 
 // It is not parallel, because the commands share their flags.
 func TestCommandsPauseAfterEachChange(t *testing.T) {
-	views := []View{Records("wrong", func(engine durable.Engine) (audit.View[string, string], Keys[string]) {
-		store := durable.New[string](engine, func(n int) int { return n })
-		return audit.WholeRecord(store), store.Keys
-	})}
-
 	tests := []struct {
 		args   []string
 		do     func(context.Context, *session) error
@@ -30,13 +24,12 @@ func TestCommandsPauseAfterEachChange(t *testing.T) {
 		{[]string{"unpark", "-all"}, func(ctx context.Context, s *session) error { return s.redrive(ctx, view.unpark, "") }, 3},
 		{[]string{"retry", "-all"}, func(ctx context.Context, s *session) error { return s.redrive(ctx, view.retry, "") }, 6},
 		{[]string{"reject", "-all"}, reject, 3},
-		{[]string{"rebuild"}, func(ctx context.Context, s *session) error { return s.audit(ctx, views, true) }, 3},
 	}
 	for _, test := range tests {
 		t.Run(test.args[0], func(t *testing.T) {
 			var pauses atomic.Int64
 
-			root := app(views)
+			root := app(nil)
 			root.Writer = io.Discard
 			root.Command(test.args[0]).Action = on(func(ctx context.Context, s *session) error {
 				s.Pause = func(context.Context) { pauses.Add(1) }
@@ -50,23 +43,20 @@ func TestCommandsPauseAfterEachChange(t *testing.T) {
 	}
 }
 
-// fileToRepair returns an SQLite file with three parked records, three wrong views and three stalled logs.
+// fileToRepair returns an SQLite file with three parked records and three stalled logs.
 func fileToRepair(t *testing.T) string {
 	ctx := t.Context()
 	path := filepath.Join(t.TempDir(), "store.db")
 	db := assert.Value(sqlite.Open(ctx, path, sqlite.Config{}))
 	defer db.Close()
 
-	parked, wrong, stalled := db.Kind("parked"), db.Kind("wrong"), db.Kind("stalled")
+	parked, stalled := db.Kind("parked"), db.Kind("stalled")
 	assert.Must(t, stalled.Register(ctx, stuck.View))
 
 	pending := durable.StoredRecord{Behind: true, Body: []byte("1")}
 	for _, key := range []string{"a", "b", "c"} {
 		record := assert.Value(parked.Commit(ctx, key, 0, pending))
 		assert.Must(t, parked.Refuse(ctx, key, record.Fence, `{"tries": 1, "cause": "broken"}`, true))
-
-		record = assert.Value(wrong.Commit(ctx, key, 0, pending))
-		assert.Must(t, wrong.Settle(ctx, key, record.Fence, []byte("2"), nil))
 
 		_, marks, err := stalled.CommitLog(ctx, key, 0, []byte("{}"), []durable.StoredEntry{{ID: "1", Body: []byte("{}")}})
 		assert.Must(t, err)

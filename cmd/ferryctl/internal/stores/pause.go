@@ -2,7 +2,6 @@ package stores
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/goferry/goferry/schedule"
@@ -13,25 +12,16 @@ import (
 const turnLength = 150 * time.Millisecond
 
 // pauseFor returns Store.Pause for a store with this scheme.
-//
-// A pause after every write would not help a command with several goroutines, because each would write while the others
-// sleep. So the pause is shared, and ends at the same time for all of them.
 func pauseFor(scheme string) func(context.Context) {
 	if scheme != "sqlite" {
 		return func(context.Context) {}
 	}
 
-	var mu sync.Mutex
-	turnStart := time.Now() // guarded by mu; in the future during a pause
-
+	turnStart := time.Now()
 	return func(ctx context.Context) {
-		mu.Lock()
 		if time.Since(turnStart) >= turnLength {
-			turnStart = time.Now().Add(turnLength)
+			schedule.Sleep(ctx, turnLength) // If ctx ends, the command's next request reports it.
+			turnStart = time.Now()
 		}
-		remaining := time.Until(turnStart)
-		mu.Unlock()
-
-		schedule.Sleep(ctx, remaining) // If ctx ends, the command's next request reports it.
 	}
 }

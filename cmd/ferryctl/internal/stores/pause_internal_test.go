@@ -1,15 +1,14 @@
 package stores
 
 import (
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// In virtual time, goroutines that are out of step make writes of 10 ms.
-func TestOnlySQLitePausesAndAllGoroutinesTogether(t *testing.T) {
+// In virtual time, a command makes 40 writes of 10 ms.
+func TestOnlySQLitePauses(t *testing.T) {
 	t.Parallel()
 
 	const longestPoll = 100 * time.Millisecond
@@ -17,31 +16,16 @@ func TestOnlySQLitePausesAndAllGoroutinesTogether(t *testing.T) {
 		assert.RunInBubble(t, scheme, func(t *testing.T) {
 			pause := pauseFor(scheme)
 
-			var mu sync.Mutex
-			lastWrite := time.Now()
 			gaps := 0
-			write := func() {
+			for range 40 {
 				time.Sleep(10 * time.Millisecond)
+				written := time.Now()
 
-				mu.Lock()
-				defer mu.Unlock()
-				if time.Since(lastWrite) > longestPoll {
+				pause(t.Context())
+				if time.Since(written) > longestPoll {
 					gaps++
 				}
-				lastWrite = time.Now()
 			}
-
-			var writers sync.WaitGroup
-			for range 8 {
-				writers.Go(func() {
-					for range 40 {
-						write()
-						pause(t.Context())
-					}
-				})
-				time.Sleep(time.Millisecond)
-			}
-			writers.Wait()
 
 			assert.Equal(t, gaps, want)
 		})

@@ -27,8 +27,8 @@ type Store struct {
 	Close    func() error
 	// Damage is why a program could not open the store, or nil. Such a store is open only for reading.
 	Damage error
-	// Pause lets other processes write. A command that changes many keys while a service may be running calls it after each
-	// change, from any goroutine. It blocks only on SQLite, which does not grant its lock in order.
+	// Pause lets other processes write. A command that changes many keys for a running service calls it after each
+	// change, from one goroutine. It blocks only on SQLite, which does not grant its lock in order.
 	Pause func(context.Context)
 
 	secrets secrets
