@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/mongodb
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270101150149-243c82f85624
+	github.com/goferry/goferry v0.0.0-20270101201553-cbba457d10ac
 	go.mongodb.org/mongo-driver/v2 v2.11.0
 	golang.org/x/sync v0.25.0
 )

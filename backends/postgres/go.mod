@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270101150149-243c82f85624
+	github.com/goferry/goferry v0.0.0-20270101201553-cbba457d10ac
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

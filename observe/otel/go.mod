@@ -4,8 +4,8 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270101150149-243c82f85624
-	github.com/goferry/goferry/observe/otelferry v0.0.0-20270101105625-73d587598db7
+	github.com/goferry/goferry v0.0.0-20270101201553-cbba457d10ac
+	github.com/goferry/goferry/observe/otelferry v0.0.0-20270101201553-cbba457d10ac
 	go.opentelemetry.io/otel/metric v1.47.0
 )
 
