@@ -1,0 +1,108 @@
+package postgres_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/projected"
+)
+
+// These tests check the table in docs/outbox.md#configuration-for-postgresql.
+
+// inputEffect is what a key's first input has led to. A comment names the alert that the field feeds.
+type inputEffect struct {
+	committed bool // Its caller got projected.Committed.
+	state     int
+
+	pendingKeys int64 // ViewLate
+	badInput    bool  // BadInputs
+	retryable   bool  // BatchesFail
+}
+
+var (
+	bookedWithoutItsRow = inputEffect{committed: true, state: 1, pendingKeys: 1}
+	refusedAsBad        = inputEffect{badInput: true}
+	failedForNow        = inputEffect{retryable: true}
+)
+
+// effectOfInput submits m through a ferry.
+func (s stockTable) effectOfInput(config outbox.Config, table outbox.Table[movement], m movement) inputEffect {
+	s.t.Helper()
+	ctx := s.t.Context()
+	write := movementsWith(withoutRetries(config))
+
+	lanes := ferry.PerKey(ferry.Config{}, func(movement) string { return "k" }, write.Provide(table).Call)
+	outcome, err := lanes.Submit(ctx, m)
+	assert.Must(s.t, lanes.Close(ctx))
+
+	return inputEffect{
+		committed:   err == nil && outcome.Status == projected.Committed,
+		state:       assert.Value(write.Fold.Read(table, ctx, "k")).State,
+		pendingKeys: s.pendingKeys(),
+		badInput:    failure.IsBadInput(err),
+		retryable:   err != nil && !failure.IsPermanent(err),
+	}
+}
+
+func TestTableAdviceOnARefusedRow(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		name    string
+		config  outbox.Config
+		wrapped bool
+		want    inputEffect
+	}{
+		{name: "shared keys", config: sharedKeys, want: refusedAsBad},
+		{name: "shared keys behind a wrapper", config: sharedKeys, wrapped: true, want: bookedWithoutItsRow},
+		{name: "defaults", want: bookedWithoutItsRow},
+	}
+
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			s := newStockTable(t, plainMovements, nil)
+			var table outbox.Table[movement] = s.store
+			if test.wrapped {
+				table = struct{ outbox.Table[movement] }{table}
+			}
+
+			unknownWarehouse := movementOf("a")
+			unknownWarehouse.Warehouse = 9
+			assert.Equal(t, s.effectOfInput(test.config, table, unknownWarehouse), test.want)
+			assert.Equal(t, s.rows(), "NULL")
+		})
+	}
+}
+
+func TestTableAdviceOnALockedTable(t *testing.T) {
+	t.Parallel()
+	const (
+		blocksWrites = "CREATE INDEX ON SCHEMA.movement (at)"
+		blocksReads  = "ALTER TABLE SCHEMA.movement ADD lot text"
+	)
+	tests := []struct {
+		name      string
+		config    outbox.Config
+		migration string
+		want      inputEffect
+	}{
+		{"shared keys, writes blocked", sharedKeys, blocksWrites, failedForNow},
+		{"shared keys, reads blocked", sharedKeys, blocksReads, failedForNow},
+		{"defaults, writes blocked", outbox.Config{}, blocksWrites, bookedWithoutItsRow},
+		{"defaults, reads blocked", outbox.Config{}, blocksReads, failedForNow},
+	}
+
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			s := newStockTable(t, plainMovements, nil)
+			s.config.LockTimeout = 100 * time.Millisecond
+			s = s.anotherProcess(nil)
+
+			s.hold(test.migration)
+			assert.Equal(t, s.effectOfInput(test.config, s.store, movementOf("a")), test.want)
+		})
+	}
+}
