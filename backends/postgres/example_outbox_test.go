@@ -48,7 +48,7 @@ func book(w Wallet, d Deposit) (next Wallet, row Receipt, rejection error) {
 	return w, Receipt{Cents: d.Cents, Balance: w.Balance, Time: d.Time}, nil
 }
 
-var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{WriteThrough: true})
+var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{SharedKeys: true})
 
 // now stands in for time.Now, so that the output is always the same.
 func now() time.Time { return time.Date(2030, 5, 1, 9, 0, 0, 0, time.UTC) }

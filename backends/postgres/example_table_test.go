@@ -62,8 +62,8 @@ func changeStock(s Stock, c StockChange) (next Stock, row Movement, rejection er
 	return s, Movement{At: at, Quantity: c.Quantity, OnHand: s.OnHand}, nil
 }
 
-// WriteThrough lets the table's constraints refuse an input. Set SharedKeys instead if several processes write the same keys.
-var inventory = outbox.New(func(c StockChange) string { return c.ID }, changeStock, outbox.Config{WriteThrough: true})
+// SharedKeys lets the table's constraints refuse an input, and suits any number of processes.
+var inventory = outbox.New(func(c StockChange) string { return c.ID }, changeStock, outbox.Config{SharedKeys: true})
 
 // An outbox keeps the stock of each product, and writes its movements to a table that the application queries with SQL.
 func ExampleOpenTable() {
@@ -109,7 +109,7 @@ func exampleOpenTable(ctx context.Context, address string) error {
 	}
 	table := outbox.OnEngine[Movement](engine)
 
-	// The sweeper writes the rows that a process without WriteThrough may have left waiting.
+	// The sweeper writes the rows that a process with the zero Config may have left waiting.
 	sweepCtx, stopSweeper := context.WithCancel(context.Background())
 	var sweeping sync.WaitGroup
 	sweeping.Go(func() { outbox.NewSweeper(inventory, table).Run(sweepCtx) })

@@ -32,7 +32,7 @@ func book(balance int, d Deposit) (next int, row Row, rejection error) {
 	return next, Row{d.ID, next}, nil
 }
 
-var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{})
+var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{SharedKeys: true})
 
 func main() {
 	table := outbox.InMemory[Row]()
