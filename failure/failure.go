@@ -95,8 +95,8 @@ func IsPermanent(err error) bool {
 	return ask(err, Permanent.Permanent, either)
 }
 
-// IsBadInput reports whether err says that the input can never be stored, and was not. That is so if err is
-// permanent, says that nothing was written, and has a cause that blames the input: backends.ErrInvalid,
+// IsBadInput reports whether err says that the input is invalid or violates a constraint, and was not stored. That is so
+// if err is permanent, says that nothing was written, and has a cause that blames the input: backends.ErrInvalid,
 // backends.ErrTooLarge, ferry.ErrKey, ferry.ErrWeight, goferry.ErrInvalid, or an error of yours whose
 // method BadInput returns true. If errors were joined, one such cause is enough.
 //

@@ -42,7 +42,7 @@ func TestEmptyIDIsRejected(t *testing.T) {
 	}
 }
 
-// openTable stands for the function that opens a table of your own.
+// openTable stands for the function that opens your own store.
 func openTable(*testing.T) outbox.Table[Row] { return outbox.InMemory[Row]() }
 
 func TestTable(t *testing.T) {

@@ -1,9 +1,24 @@
-// Package hint passes optional arguments between a store's callers and its engine. Most of them tell the engine what
-// else a commit can do in its transaction. Hints travel in the context, so they pass through the wrappers of
-// stores and engines.
+// Package hint has the optional arguments and interfaces between a store's callers and its engine.
 //
-// An engine that ignores the hints is still correct: the checkpoints then advance in transactions of their own.
-// The exception is a [Witness], on a database that can lose acknowledged writes.
+// # Arguments
+//
+// Arguments such as [Commit] travel in the context, so they pass through the wrappers of stores and engines. Most of them
+// tell the engine what else a commit can do in its transaction. An engine that ignores them is still correct: the
+// checkpoints then advance in transactions of their own. The exception is a [Witness], on a database that can lose
+// acknowledged writes.
+//
+// # Interfaces
+//
+// A wrapper can hide an interface. There are three rules of discovery:
+//
+//  1. [RowReader], [RowCommitter], [UnreadCommitter], [RoundEngine] and [TypedEngine] are found by a type assertion on the
+//     engine. Any wrapper hides them, even one with Unwrap, so that no read or commit bypasses it.
+//  2. Others, such as [IDChecker], [Rationed] and rowstore.Pager, are found with durable.As, which follows Unwrap.
+//  3. An outbox's pipeline uses what its table has found only if that table is itself an outbox.Store, or a result of
+//     outbox.Atomic. Any wrapper of the table leaves it the five requests.
+//
+// Hiding an interface can cost more than speed. Without TypedEngine, an input is committed even if the user's table
+// refuses its row.
 package hint
 
 import (
