@@ -74,6 +74,14 @@ func (s *Service[S, C, E]) Delete(ctx context.Context, key string) error {
 // After you raise [Definition].Version, retention also stores each converted state. Up to 32 of those commits wait in
 // the same queue as your commands, so allow for them if you have set a small MaxQueued.
 //
+// # Clocks
+//
+// A wrong clock can remove data early in these cases:
+//
+//   - The clock of the process that wrote the entry was behind.
+//   - On PostgreSQL and MongoDB, the clocks of the process and of the database are both ahead.
+//   - On SQLite, the host's clock is ahead at the start of two consecutive passes, or during the service's very first pass.
+//
 // # What Health reports
 //
 // [Service.Health] reports the failures of retention with these errors:

@@ -21,7 +21,8 @@ type Send[C, E any] struct {
 	// IfAccepted or IfRejected is appended to the sender's log as one entry, once To has decided. Those
 	// events bypass decide, so evolve must accept them in any state that the key has reached meanwhile.
 	// They are dropped if the sender has been deleted since, even if its key is in use again. The exception is
-	// a timer's sender that was removed or purged and then used again: see docs/routes.md.
+	// a timer's sender that was removed or purged and then used again, if its new log has been trimmed beyond
+	// the offset of the entry that sent the timer.
 	IfAccepted, IfRejected []E
 
 	_ struct{}
@@ -42,6 +43,8 @@ type Send[C, E any] struct {
 //
 // [Open] rejects a new route of a service that has entries unless it has [View.Since]. [Service.Lag]
 // lists the route as "goferry:route:" followed by name, and the timers that are due as "goferry:timers".
+//
+// Entries are committed without the route by a build that lacks it, and by an operator, as with ferryctl reject.
 func Route[C, E any](name, service string, rule func(entry Entry[E]) []Send[C, E]) View[E] {
 	if rule == nil {
 		return View[E]{untyped.View{Name: name}}

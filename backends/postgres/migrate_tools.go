@@ -22,6 +22,9 @@ func GooseFiles(config Config) (fs.FS, error) {
 
 // GolangMigrateFiles returns the files of [GooseFiles] in the format of golang-migrate, for
 // iofs.New(files, "."). That tool's option x-multi-statement must be off.
+//
+// If a file fails on a locked table, the tool marks its version as dirty. Run its command force with the previous version
+// before you try again.
 func GolangMigrateFiles(config Config) (fs.FS, error) { return toolFiles(config, ".up.sql", "", "") }
 
 // standalone is the template that makes one migration self-contained. It locks and creates the schema, and applies the

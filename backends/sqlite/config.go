@@ -41,7 +41,11 @@ type Config struct {
 	Existing bool
 	// Shared adds this package's tables to a file that belongs to your application. Their version is
 	// then kept in the table goferry_schema, and user_version and application_id stay yours. Every
-	// Open of a file must have the same setting as the first.
+	// Open of a file must have the same setting as the first, or it fails without changing the file.
+	//
+	// The package also needs the table names record, view, row, deleted, log, entry, log_view, mark, mark_stall and
+	// left_out, and some names for indexes and triggers. If your application uses one of them, Open lists the conflicts and
+	// fails without changing the file.
 	Shared bool
 	// ForeignKeys enforces the foreign keys of your own tables in the statements of a [Tx]. A
 	// violation, immediate or deferred, is a permanent error of the entry that caused it. Off by

@@ -19,7 +19,9 @@
 //
 // # Quoted keys
 //
-// With -quoted, keys are read as they are printed, in text or in JSON. This prints the second page of keys:
+// Reports print the key CORP\ann as "CORP\\ann". With -quoted, every key argument, -after and -prefix are read as they
+// are printed, in text or in JSON. Use it in scripts, and for keys that have control characters or begin with "-". This
+// prints the second page of keys:
 //
 //	ferryctl keys shop.db -kind orders -quoted -after "$(ferryctl keys shop.db -kind orders | tail -n 1)"
 //
@@ -68,6 +70,21 @@
 //   - "lastPassSeconds" (LAST PASS) is how long ago the last complete pass began. If no pass has completed, it counts
 //     from the start of the first.
 //   - "skipped" (SKIPPED) counts the keys that this pass has skipped. The service's Health names the first, with the cause.
+//
+// # Beside a service on SQLite
+//
+// The commands retry, unpark and reject -all pause for up to half of their time, so that a running service can write. The
+// commands copy and rebuild do not, so keep the -rate of rebuild well below the disk's commits per second.
+//
+// # Old and damaged stores
+//
+// ferryctl migrates only the target of copy. It reads a store in an older format if it can, and otherwise asks you to
+// upgrade it, as docs/upgrading.md describes.
+//
+// If a PostgreSQL store lacks a unique index or has a sequence that is behind, status, pending, parked, inspect, show,
+// timers, keys and verify still run. They name the damage and exit 1, or 2 if duplicated rows make them fail. They use a
+// read-only session, so connect directly if your pooler rejects default_transaction_read_only. All other commands refuse
+// such a store.
 //
 // # Copies
 //
