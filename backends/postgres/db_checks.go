@@ -7,7 +7,91 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
+
+// checkDatabase fails if the server or the schema is unfit, and reports whether pool leads to a pooler.
+func checkDatabase(ctx context.Context, pool *pgxpool.Pool, config Config) (pooled bool, err error) {
+	pooled, err = checkSafety(ctx, pool, config)
+	if err != nil {
+		return false, err
+	}
+	if err := checkServerVersion(ctx, pool); err != nil {
+		return false, err
+	}
+
+	for _, check := range []func(context.Context, Tx, string) error{checkSchema, checkIndexes, checkGrants, checkSequences} {
+		if err := check(ctx, pool, config.Schema); err != nil {
+			return false, err
+		}
+	}
+	return pooled, nil
+}
+
+// checkSafety fails with [ErrUnsafe] for a standby, for a server that is less durable than config requires, and for a
+// query mode that is unsafe behind a pooler. It reports whether pool leads to a pooler.
+func checkSafety(ctx context.Context, pool *pgxpool.Pool, config Config) (pooled bool, err error) {
+	const sql = `SELECT current_setting('fsync'), current_setting('synchronous_commit'), pg_is_in_recovery(), pg_backend_pid()`
+	var fsync, synchronousCommit string
+	var standby bool
+
+	// Any connection will do, because these are settings of the server, the database or the role.
+	err = pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+		var pid uint32
+		err := conn.QueryRow(ctx, sql, pgx.QueryExecModeExec).Scan(&fsync, &synchronousCommit, &standby, &pid)
+
+		// A pooler tells its client another process ID than the server's session has.
+		pooled = pid != conn.Conn().PgConn().PID()
+		if standby {
+			conn.Conn().Close(ctx)
+		}
+		return err
+	})
+
+	switch {
+	case err != nil:
+		return false, err
+	case standby:
+		closeStandbyConns(pool, pooled, config)
+		return false, fmt.Errorf("%w: the server is a standby", ErrUnsafe)
+	case config.Durability == Full && fsync == "off":
+		return false, fmt.Errorf("%w: the server has fsync off", ErrUnsafe)
+	case config.Durability == Full && synchronousCommit == "off":
+		return false, fmt.Errorf("%w: the server has synchronous_commit off", ErrUnsafe)
+	case pooled && pool.Config().ConnConfig.DefaultQueryExecMode == pgx.QueryExecModeDescribeExec:
+		return false, fmt.Errorf("%w: behind a pooler, pgx's query mode %q may run what another client has prepared",
+			ErrUnsafe, pgx.QueryExecModeDescribeExec)
+	}
+	return pooled, nil
+}
+
+// missingGrants lists the privileges that commits need and the role lacks. A role may be meant only for reading, only
+// for records or only for logs. So the privileges for records are required only if the role may INSERT into the table
+// record, and those for logs only if it may INSERT into the table log.
+const missingGrants = `
+SELECT current_user::text, ARRAY(
+	SELECT DISTINCT privilege || ' ON ' || CASE WHEN privilege = 'USAGE' THEN 'SEQUENCE ' ELSE '' END || name FROM (VALUES
+		('record', 'record', '{SELECT,UPDATE}'), ('record', 'fence', '{USAGE}'),
+		('log', 'log', '{SELECT,UPDATE}'), ('log', 'fence', '{USAGE}'), ('log', 'entry', '{SELECT,INSERT}'),
+		('log', 'mark', '{SELECT,INSERT,UPDATE}'), ('log', 'log_view', '{SELECT,UPDATE}'), ('log', 'left_out', '{SELECT}')
+	) AS needed (writes, name, privileges), unnest(privileges::text[]) AS privilege
+	WHERE has_table_privilege($1::text || writes, 'INSERT') AND NOT CASE WHEN privilege = 'USAGE'
+		THEN has_sequence_privilege($1::text || name, 'USAGE, UPDATE') ELSE has_any_column_privilege($1::text || name, privilege) END
+	ORDER BY 1
+)`
+
+// checkGrants fails if the role's commits would be denied, which callers would otherwise learn only after retries.
+func checkGrants(ctx context.Context, db Tx, schema string) error {
+	var role string
+	var missing []string
+	err := db.QueryRow(ctx, missingGrants, quoted(schema)+".").Scan(&role, &missing)
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+
+	return fmt.Errorf("permission denied: the role %s lacks %s: grant it SELECT, INSERT, UPDATE and DELETE on all tables of the schema, and USAGE on all sequences",
+		role, strings.Join(missing, ", "))
+}
 
 // uniqueIndex is an index that keeps the rows of one of the store's tables from being stored twice.
 type uniqueIndex struct {

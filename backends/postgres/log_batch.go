@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -139,4 +140,22 @@ func (b *Batch) sendUncached(ctx context.Context, tx any) (err error) {
 		}
 	}
 	return nil
+}
+
+// isBatchEncoding reports whether pgx could not encode an argument in a batch.
+func isBatchEncoding(err error) bool {
+	_, beforeSending := errors.AsType[pgx.ErrPreprocessingBatch](err)
+	_, fromServer := errors.AsType[*pgconn.PgError](err)
+	return beforeSending && !fromServer
+}
+
+// mayBeStaleTypes reports whether a batch was rejected in a way that an outdated cached parameter type could explain.
+func mayBeStaleTypes(err error) bool {
+	if !errors.Is(err, backends.ErrRefused) {
+		return false
+	}
+
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	badValue := ok && hasSQLClass(pgErr, "22") && !isRaised(pgErr)
+	return isBatchEncoding(err) || badValue
 }

@@ -16,6 +16,21 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
+func (e engine) CommitLog(
+	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry,
+) (backends.Fence, []backends.Mark, error) {
+	group := e.appends
+	if fence == 0 {
+		group = e.newLogs
+	}
+
+	op := e.newCommit(ctx, key, fence, state, added, "")
+	if err := submitWrite(ctx, e, group, op, key, op.ids()); err != nil {
+		return 0, nil, err // Do not read op: if ctx has ended, the group may still be writing to it.
+	}
+	return op.fence, op.marks, nil
+}
+
 // logOp is a commit to a log and, once it is done, its result.
 type logOp struct {
 	storeKey
@@ -68,6 +83,10 @@ func (op *logOp) size() int {
 		size += len(entry.ID) + len(entry.Body)
 	}
 	return size
+}
+
+func (op *logOp) target() lockTarget {
+	return lockTarget{storeKey: op.storeKey, isLog: true, fence: int64(op.readFence)}
 }
 
 // commitLogs is the writeFunc for commits that run no view in their transaction.
@@ -205,4 +224,36 @@ var idColumns = regexp.MustCompile(`^[^(]*\((log, id|id, log)\)=`)
 func isDuplicateID(pgErr *pgconn.PgError) bool {
 	inTrigger := pgErr.Where != "" // The violation is then in a table of the application.
 	return pgErr.ConstraintName == "entry_id" || !inTrigger && idColumns.MatchString(pgErr.Detail)
+}
+
+// RestoreLog commits the entries in log.Found, and sets the first offsets of the log and of its checkpoints in the
+// same transaction.
+func (e engine) RestoreLog(
+	ctx context.Context, key string, fence backends.Fence, log durable.StoredLog,
+) (backends.Fence, error) {
+	op := &logOp{storeKey: storeKey{e.kind, key}, readFence: fence, state: log.State, added: log.Found}
+	if err := e.checkWrite(key, op.size(), op.ids()); err != nil {
+		return 0, classify(ctx, err)
+	}
+
+	var views []string
+	var firsts []int64
+	for _, m := range log.Marks {
+		views = append(views, m.View)
+		firsts = append(firsts, m.First)
+	}
+
+	err := e.inOwnTx(ctx, func(conn *pgx.Conn) error {
+		errs := []error{&backends.Error{Class: backends.ErrConflict}}
+		store := slices.Concat(e.beginInteractive(), e.storeLogs([]*logOp{op}, errs))
+		if err := send(ctx, conn, store...); err != nil {
+			return explainUniqueViolation(err)
+		}
+		if errs[0] != nil {
+			return errs[0]
+		}
+
+		return send(ctx, conn, statement{sql: e.sql.restore, args: []any{e.kind, key, log.First, views, firsts}})
+	})
+	return op.fence, err
 }

@@ -147,6 +147,3 @@ func updateMarksArgs(ops []*logOp, kinds []string) []any {
 func (op *logOp) advancesSameViews(other *logOp) bool {
 	return op.kind == other.kind && slices.Equal(op.views, other.views) && slices.Equal(op.hints.Idle, other.hints.Idle)
 }
-
-// distinct returns texts in sorted order, without duplicates.
-func distinct(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }

@@ -30,6 +30,10 @@ func (e engine) newMove(key string, read backends.Mark, move backends.Move) *mov
 
 func (op *moveOp) size() int { return len(op.read.View) }
 
+func (op *moveOp) target() lockTarget {
+	return lockTarget{storeKey: op.storeKey, isLog: true, fence: anyFence}
+}
+
 // MoveMark updates a checkpoint. An update that only advances it shares a statement with those of other keys.
 func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
 	op := e.newMove(key, read, move)

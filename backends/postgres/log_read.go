@@ -1,109 +1,47 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/stable/share"
 )
 
-// beginRead precedes every read. It returns whether the server is a standby and its [serverRun], and it
-// applies pinPlans.
-var beginRead = "SELECT pg_is_in_recovery(), CASE WHEN " + synchronous + " THEN " + currentRun + " ELSE 0 END, ARRAY[" + pinPlans + "]"
-
-// query runs a read in one round trip, and returns the run of the server that has answered it. If the connection
-// turns out to be dead before the reply has begun, query repeats the read on another.
-func (d *DB) query(ctx context.Context, read statement) (serverRun, error) {
-	return d.queryBy(ctx, func(conn *pgx.Conn, serverState statement) error { return send(ctx, conn, serverState, read) })
+func (e engine) ReadLog(ctx context.Context, key string, ids []string) (durable.StoredLog, error) {
+	return e.readLog(ctx, &logRead{storeKey: storeKey{e.kind, key}, ids: ids})
 }
 
-// queryBy implements query. sendRead must send serverState, and then the read.
-func (d *DB) queryBy(ctx context.Context, sendRead func(conn *pgx.Conn, serverState statement) error) (run serverRun, err error) {
-	var standby bool
-	var answered atomic.Bool
-	// The server sends this row with the first bytes of the reply, however large that is.
-	serverState := statement{sql: beginRead, each: func(rows pgx.Rows) error {
-		answered.Store(true)
-		return rows.Scan(&standby, (*int64)(&run), nil)
-	}}
+func (e engine) ReadMarks(ctx context.Context, key string) (durable.StoredLog, error) {
+	return e.readLog(ctx, &logRead{storeKey: storeKey{e.kind, key}, stateless: true})
+}
 
-	deadAfter := askServer
-	if d.conns.pooled { // The server cannot say which session is ours.
-		deadAfter = silenceLimit
+// readLog runs op in a statement that it shares with other reads.
+func (e engine) readLog(ctx context.Context, op *logRead) (durable.StoredLog, error) {
+	if err := cmp.Or(e.check(op.key), e.check(op.ids...)); err != nil {
+		return durable.StoredLog{}, classify(ctx, err)
+	}
+	if err := e.logReads.Do(ctx, op); err != nil {
+		return durable.StoredLog{}, classify(ctx, err)
 	}
 
-	for {
-		err = d.conns.use(ctx, deadAfter, &answered, func(conn *pgx.Conn) error {
-			err := sendRead(conn, serverState)
-			if standby {
-				return ErrStandby
-			}
-			return err
-		})
-		if !errors.Is(err, errDeadConn) || answered.Load() {
-			return run, err
-		}
-
-		deadAfter *= 4 // Behind a pooler, the read may merely have been slow. askServer is zero, and stays so.
+	if op.run == 0 {
+		return op.log, nil
 	}
-}
 
-// recordRead is the read of a record and, once it is done, the result.
-type recordRead struct {
-	storeKey
-	ids      []string // The IDs whose rows the read looks for.
-	rowsOnly bool     // The read may omit the record.
-
-	record durable.StoredRecord
-	rows   []durable.StoredRow
-	run    serverRun
-}
-
-func (op *recordRead) size() int { return lookupSize(op.key, op.ids) }
-
-// readRecords runs a batch of the group recordReads. A record that does not exist is left zero.
-func (t *rowTable) readRecords(ctx context.Context, batch []*recordRead) []error {
-	return runInParts(ctx, batch, func(ctx context.Context, ops []*recordRead, errs []error) error {
-		for _, op := range ops {
-			op.rows = nil // A failed attempt may have left a partial result.
+	// Any other caller than a pipeline may be about to acknowledge the entries that were found.
+	read := e.barrierLog.afterRead(op.run)
+	if !e.confirmLater(ctx, read) && len(op.log.Found) > 0 {
+		if err := e.awaitStandby(ctx, read); err != nil {
+			return durable.StoredLog{}, classify(ctx, err)
 		}
-
-		run, err := t.access.query(ctx, t.recordsRead(ops))
-
-		for _, op := range ops {
-			op.run = run
-		}
-		clear(errs) // A read cannot conflict.
-		return err
-	})
-}
-
-// recordsRead returns the statement that reads the records and rows of ops into their fields.
-func (t *rowTable) recordsRead(ops []*recordRead) statement {
-	sql, args := t.recordsStatement(ops)
-	return statement{sql, args, func(rows pgx.Rows) error {
-		var n int
-		var r durable.StoredRecord
-		if err := rows.Scan(&n, &r.Fence, &r.Behind, &r.Refusal, &r.Body, &r.Contended); err != nil {
-			return err
-		}
-		if r.Fence == 0 {
-			ops[n-1].rows = append(ops[n-1].rows, durable.StoredRow{ID: r.Refusal, Body: r.Body})
-			return nil
-		}
-
-		// A parked record is one whose projection is no longer retried. The table stores it with a refusal (the
-		// view's error), but with behind set to false.
-		r.Parked = !r.Behind && r.Refusal != ""
-		r.Behind = r.Behind || r.Parked
-		ops[n-1].record = r
-		return nil
-	}}
+	}
+	return op.log, nil
 }
 
 // logRead is the read of a log and, once it is done, the result.
@@ -117,14 +55,6 @@ type logRead struct {
 }
 
 func (op *logRead) size() int { return lookupSize(op.key, op.ids) }
-
-func lookupSize(key string, ids []string) int {
-	size := len(key)
-	for _, id := range ids {
-		size += len(id)
-	}
-	return size
-}
 
 // readLogs runs a batch of the group logReads.
 func (d *DB) readLogs(ctx context.Context, batch []*logRead) []error {
@@ -211,6 +141,29 @@ func scanLogParts(ops []*logRead) func(pgx.Rows) error {
 	}
 }
 
+func (e engine) Entries(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
+	return e.readPage(ctx, e.pageReads, key, from, to)
+}
+
+func (e engine) Identities(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
+	return e.readPage(ctx, e.idReads, key, from, to)
+}
+
+// readPage reads a page of entries in a statement that it shares with the other reads of group.
+func (e engine) readPage(
+	ctx context.Context, group *share.Group[*pageRead], key string, from, to int64,
+) ([]durable.StoredEntry, error) {
+	if err := e.check(key); err != nil {
+		return nil, classify(ctx, err)
+	}
+
+	op := &pageRead{storeKey: storeKey{e.kind, key}, from: from, to: to}
+	if err := group.Do(ctx, op); err != nil {
+		return nil, classify(ctx, err)
+	}
+	return op.entries, nil
+}
+
 // pageRead is the read of a page of entries and, once it is done, the result.
 type pageRead struct {
 	storeKey
@@ -259,4 +212,21 @@ func (d *DB) readPagesWith(ctx context.Context, sql string, batch []*pageRead) [
 		}})
 		return err
 	})
+}
+
+// Left returns the entries of key that view has skipped, in the order of their offsets.
+func (e engine) Left(ctx context.Context, key, view string) ([]backends.Left, error) {
+	type row struct {
+		backends.Left
+		sinceMillis int64
+	}
+	columns := func(r *row) []any { return []any{&r.Pos, &r.sinceMillis, &r.Tries, &r.Cause, &r.Parked} }
+	rows, err := queryRows(ctx, e, columns, e.sql.leftOut, key, view)
+
+	skipped := make([]backends.Left, len(rows))
+	for i, r := range rows {
+		skipped[i] = r.Left
+		skipped[i].Since = time.UnixMilli(r.sinceMillis)
+	}
+	return skipped, err
 }

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,25 +18,6 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/internal/stable/share"
 )
-
-// Tx is the transaction of a view made by projected.InTx, without the methods that end it. It is not
-// safe for concurrent use, and is valid only until the function returns. A statement that fails
-// aborts the transaction: nothing is written then, whatever the function returns.
-//
-// The function may use SET LOCAL, including SET LOCAL ROLE. Its settings end before the commit, so
-// they cannot make that less durable: see "Settings in views" in the package documentation.
-// It must not run RESET ALL, which also clears the settings by which the store recognizes its transaction.
-// Transactions of different keys run concurrently at READ COMMITTED: to read and then modify a row
-// that keys share, lock it with SELECT ... FOR UPDATE.
-//
-// Each key has its own transaction. A function that only writes is faster with a [Batch].
-type Tx interface {
-	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-	SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults
-	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error)
-}
 
 var _ durable.TxEngine = engine{}
 
@@ -145,6 +128,28 @@ func (e engine) MoveMarkWith(
 	return op.mark, err
 }
 
+// RepairView runs write while the checkpoint of view is locked. It never locks the log, so it cannot
+// deadlock with a commit.
+func (e engine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
+	if err := e.check(key, view); err != nil {
+		return classify(ctx, err)
+	}
+
+	target := lockTarget{storeKey: storeKey{e.kind, key}, isLog: true, fence: neverLocked}
+	return e.inViewTx(ctx, target, view, share.Backlog, func(conn *pgx.Conn) error {
+		held := false
+		lock := statement{e.sql.renewMark, []any{e.kind, key, view}, func(rows pgx.Rows) error { return rows.Scan(&held) }}
+		if err := send(ctx, conn, append(e.beginInteractive(), lock, unpin)...); err != nil {
+			return err
+		}
+		if !held {
+			return &backends.Error{Class: backends.ErrConflict}
+		}
+
+		return e.runView(ctx, conn, write)
+	})
+}
+
 // beginInteractive returns the statements that begin a transaction of several round trips, under Config.LockTimeout.
 func (d *DB) beginInteractive() []statement { return d.beginWithin(d.config.LockTimeout) }
 
@@ -154,17 +159,6 @@ func (d *DB) beginInteractive() []statement { return d.beginWithin(d.config.Lock
 func (d *DB) beginWithin(lockTimeout time.Duration) []statement {
 	return []statement{{sql: begin}, saveSettings(setTimeouts(lockTimeout, d.config.IdleTxTimeout))}
 }
-
-// setTimeouts returns a statement that sets the timeouts of a transaction. Zero disables one.
-func setTimeouts(lock, idle time.Duration) string {
-	const roundUp = time.Millisecond - 1
-	return fmt.Sprintf("SELECT set_config('lock_timeout', '%d', true), set_config('idle_in_transaction_session_timeout', '%d', true)",
-		(lock + roundUp).Milliseconds(), (idle + roundUp).Milliseconds())
-}
-
-// checkDeferred runs deferred constraints and triggers before the COMMIT. If they failed during the COMMIT instead, the
-// outcome of the write would count as unknown.
-const checkDeferred = "SET CONSTRAINTS ALL IMMEDIATE"
 
 // inOwnTx runs f for a single write. f must begin a transaction with beginInteractive, which inOwnTx commits if f
 // succeeds, and rolls back otherwise.
@@ -219,12 +213,6 @@ func (d *DB) viewContext(ctx context.Context) context.Context {
 	return hint.WithViewTimeout(ctx, d.config.ViewTimeout)
 }
 
-// The transaction states that the server reports after each statement.
-const (
-	txIdle = 'I' // No transaction is open.
-	txOpen = 'T' // A transaction is open, and none of its statements has failed.
-)
-
 // runView calls write, and checks that write has left the transaction usable. If write fails, nothing is written,
 // because there will be no COMMIT. If write has ended the transaction itself, the outcome is unknown.
 func (e engine) runView(ctx context.Context, conn *pgx.Conn, write viewFunc) error {
@@ -249,4 +237,21 @@ func (e engine) runView(ctx context.Context, conn *pgx.Conn, write viewFunc) err
 		return &backends.Error{Class: backends.ErrRefused, Err: fmt.Errorf("%w: %w", errBytesAsText, redact(err))}
 	}
 	return viewRefused(err)
+}
+
+var (
+	errBytesAsText = errors.New("pgx's query modes exec and simple_protocol send a []byte as bytea: pass JSON and other text as a string")
+	// quotedBytea matches a message that ends by quoting the hex form of a []byte.
+	quotedBytea = regexp.MustCompile(`\\x[0-9a-f]*\W*$`)
+)
+
+// isBytesAsText reports whether the server could not parse the hex form of a []byte (\x...) as another type. That error
+// has the SQLSTATE of one bad value, although every row would fail. The JSON parser's error quotes the input only up to
+// the backslash, so it needs a check of its own.
+func isBytesAsText(err error) bool {
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || !hasSQLClass(pgErr, "22") {
+		return false
+	}
+	return quotedBytea.MatchString(pgErr.Message) || strings.Contains(pgErr.Where, `1: \...`)
 }

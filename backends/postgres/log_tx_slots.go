@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,17 +14,6 @@ import (
 
 // viewName identifies a view among all kinds.
 type viewName struct{ kind, view string }
-
-// inSlot runs the function call in one of the Config.MaxViewConns concurrency slots. It waits for a slot for at most
-// the duration wait. Limiting the slots leaves connections of the pool for commits and reads, including the reads of
-// view functions.
-func (d *DB) inSlot(ctx context.Context, class share.Class, wait time.Duration, call func() error) error {
-	err := d.gate.Run(ctx, class, wait, call)
-	if errors.Is(err, share.ErrBusy) {
-		return &notSentError{fmt.Errorf("Config.MaxViewConns: %w", err)}
-	}
-	return err
-}
 
 // viewLimits returns how long the transaction of a view may wait for a slot, and how long its statements may take
 // together. Both are only a part of the time that ctx has left, so that the caller can still commit without the view.

@@ -10,6 +10,51 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 )
 
+func (e engine) Commit(
+	ctx context.Context, key string, fence backends.Fence, next durable.StoredRecord,
+) (durable.StoredRecord, error) {
+	if err := e.checkBundled(); err != nil {
+		return durable.StoredRecord{}, err
+	}
+
+	return e.commitStored(ctx, key, fence, next)
+}
+
+// commitStored is Commit for any kind.
+func (e engine) commitStored(
+	ctx context.Context, key string, fence backends.Fence, next durable.StoredRecord,
+) (durable.StoredRecord, error) {
+	group := e.updates
+	if fence == 0 {
+		group = e.creates
+	}
+
+	op := &commitOp{storeKey: storeKey{e.kind, key}, fence: int64(fence), record: next}
+	if err := submitWrite(ctx, e, group, op, key, nil); err != nil {
+		e.unconfirmed.noteFailure(key, err)
+		return durable.StoredRecord{}, err // Do not read op: if ctx has ended, the group may still be writing to it.
+	}
+	return op.record, nil
+}
+
+func (e engine) Settle(ctx context.Context, key string, fence backends.Fence, view []byte, rows []durable.StoredRow) error {
+	if err := e.checkBundled(); err != nil {
+		return err
+	}
+
+	op := &settleOp{storeKey: storeKey{e.kind, key}, fence: int64(fence), view: view, rows: rows}
+	return submitWrite(ctx, e, e.bundled.settles, op, key, idsOf(rows))
+}
+
+func (e engine) Put(ctx context.Context, key string, rows []durable.StoredRow) error {
+	if err := e.checkBundled(); err != nil {
+		return err
+	}
+
+	op := &putOp{storeKey: storeKey{e.kind, key}, rows: rows}
+	return submitWrite(ctx, e, e.bundled.puts, op, key, idsOf(rows))
+}
+
 // commitOp is a commit of a record. When it is done, record has the fence and the dirty flag as stored.
 type commitOp struct {
 	storeKey
@@ -37,6 +82,18 @@ type putOp struct {
 
 // size counts the kind and the key once for every row, because they are sent with each.
 func (op *putOp) size() int { return sizeOf(op.rows) + len(op.rows)*(len(op.kind)+len(op.key)) }
+
+func (op *commitOp) target() lockTarget { return lockTarget{storeKey: op.storeKey, fence: op.fence} }
+func (op *settleOp) target() lockTarget { return lockTarget{storeKey: op.storeKey, fence: op.fence} }
+func (op *putOp) target() lockTarget    { return lockTarget{storeKey: op.storeKey, fence: neverLocked} }
+
+func idsOf(rows []durable.StoredRow) []string {
+	ids := make([]string, len(rows))
+	for i, r := range rows {
+		ids[i] = r.ID
+	}
+	return ids
+}
 
 func sizeOf(rows []durable.StoredRow) (sum int) {
 	for _, r := range rows {

@@ -76,3 +76,33 @@ func queryKeys[T any](ctx context.Context, e engine, columns func(*T) []any, sql
 	}
 	return all, nil
 }
+
+// RemoveUnchanged implements [rowstore.Remover], in one transaction.
+func (e engine) RemoveUnchanged(ctx context.Context, rows []rowstore.Row) (int, error) {
+	if err := e.checkBundled(); err != nil {
+		return 0, err
+	}
+
+	var (
+		keys, ids []string
+		seqs      []int64
+		bodies    [][]byte
+	)
+	for _, row := range rows {
+		if err := e.check(row.Key, row.ID); err != nil {
+			return 0, classify(ctx, err)
+		}
+
+		keys = append(keys, row.Key)
+		ids = append(ids, row.ID)
+		seqs = append(seqs, row.Seq)
+		bodies = append(bodies, row.Body)
+	}
+
+	var removed int
+	scanCount := func(result pgx.Rows) error { return result.Scan(&removed) }
+	if err := e.transact(ctx, statement{e.rowSQL.removeUnchanged, []any{e.kind, keys, ids, seqs, bodies}, scanCount}); err != nil {
+		return 0, classify(ctx, err)
+	}
+	return removed, nil
+}

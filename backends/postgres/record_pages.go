@@ -3,8 +3,6 @@ package postgres
 import (
 	"context"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/goferry/goferry/internal/stable/rowstore"
 )
 
@@ -95,34 +93,4 @@ func (e engine) CountRows(ctx context.Context, key string) (int, error) {
 		return 0, err
 	}
 	return counts[0], nil
-}
-
-// RemoveUnchanged implements [rowstore.Remover], in one transaction.
-func (e engine) RemoveUnchanged(ctx context.Context, rows []rowstore.Row) (int, error) {
-	if err := e.checkBundled(); err != nil {
-		return 0, err
-	}
-
-	var (
-		keys, ids []string
-		seqs      []int64
-		bodies    [][]byte
-	)
-	for _, row := range rows {
-		if err := e.check(row.Key, row.ID); err != nil {
-			return 0, classify(ctx, err)
-		}
-
-		keys = append(keys, row.Key)
-		ids = append(ids, row.ID)
-		seqs = append(seqs, row.Seq)
-		bodies = append(bodies, row.Body)
-	}
-
-	var removed int
-	scanCount := func(result pgx.Rows) error { return result.Scan(&removed) }
-	if err := e.transact(ctx, statement{e.rowSQL.removeUnchanged, []any{e.kind, keys, ids, seqs, bodies}, scanCount}); err != nil {
-		return 0, classify(ctx, err)
-	}
-	return removed, nil
 }

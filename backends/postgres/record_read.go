@@ -5,6 +5,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/jackc/pgx/v5"
+
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
@@ -14,6 +17,31 @@ var (
 	_ hint.IDChecker                                          = engine{}
 	_ hint.RowReader[durable.StoredRecord, durable.StoredRow] = engine{}
 )
+
+func (e engine) Read(ctx context.Context, key string) (durable.StoredRecord, error) {
+	if err := e.checkBundled(); err != nil {
+		return durable.StoredRecord{}, err
+	}
+
+	record, err := e.readStored(ctx, key)
+	if err := cmp.Or(err, checkNotTagged(record)); err != nil {
+		return durable.StoredRecord{}, err
+	}
+	return record, nil
+}
+
+// readStored is Read for any kind.
+func (e engine) readStored(ctx context.Context, key string) (durable.StoredRecord, error) {
+	if err := e.check(key); err != nil {
+		return durable.StoredRecord{}, classify(ctx, err)
+	}
+
+	op := &recordRead{storeKey: storeKey{e.kind, key}}
+	if err := e.readRecord(ctx, e.bundled, op); err != nil {
+		return durable.StoredRecord{}, err
+	}
+	return op.record, nil
+}
 
 // CheckIDs implements [hint.IDChecker].
 func (e engine) CheckIDs(key string, ids []string) error {
@@ -55,6 +83,80 @@ func (e engine) readRows(ctx context.Context, table *rowTable, op *recordRead) (
 	return op.record, op.rows, nil
 }
 
+// readRecord runs op. After an error, op must not be read, because the group may still be writing to it.
+func (e engine) readRecord(ctx context.Context, table *rowTable, op *recordRead) error {
+	if err := table.recordReads.Do(ctx, op); err != nil {
+		return classify(ctx, err)
+	}
+	return e.confirmRead(ctx, op)
+}
+
+// confirmRead makes or schedules the waits for a synchronous standby that the result of op needs.
+func (e engine) confirmRead(ctx context.Context, op *recordRead) error {
+	if op.run == 0 {
+		return nil
+	}
+	e.confirmLater(ctx, e.barrierLog.afterRead(op.run))
+
+	if exists := op.record.Fence != 0; exists {
+		return classify(ctx, e.confirmRecord(ctx, op.key, op.run))
+	}
+	return nil
+}
+
+// recordRead is the read of a record and, once it is done, the result.
+type recordRead struct {
+	storeKey
+	ids      []string // The IDs whose rows the read looks for.
+	rowsOnly bool     // The read may omit the record.
+
+	record durable.StoredRecord
+	rows   []durable.StoredRow
+	run    serverRun
+}
+
+func (op *recordRead) size() int { return lookupSize(op.key, op.ids) }
+
+// readRecords runs a batch of the group recordReads. A record that does not exist is left zero.
+func (t *rowTable) readRecords(ctx context.Context, batch []*recordRead) []error {
+	return runInParts(ctx, batch, func(ctx context.Context, ops []*recordRead, errs []error) error {
+		for _, op := range ops {
+			op.rows = nil // A failed attempt may have left a partial result.
+		}
+
+		run, err := t.access.query(ctx, t.recordsRead(ops))
+
+		for _, op := range ops {
+			op.run = run
+		}
+		clear(errs) // A read cannot conflict.
+		return err
+	})
+}
+
+// recordsRead returns the statement that reads the records and rows of ops into their fields.
+func (t *rowTable) recordsRead(ops []*recordRead) statement {
+	sql, args := t.recordsStatement(ops)
+	return statement{sql, args, func(rows pgx.Rows) error {
+		var n int
+		var r durable.StoredRecord
+		if err := rows.Scan(&n, &r.Fence, &r.Behind, &r.Refusal, &r.Body, &r.Contended); err != nil {
+			return err
+		}
+		if r.Fence == 0 {
+			ops[n-1].rows = append(ops[n-1].rows, durable.StoredRow{ID: r.Refusal, Body: r.Body})
+			return nil
+		}
+
+		// A parked record is one whose projection is no longer retried. The table stores it with a refusal (the
+		// view's error), but with behind set to false.
+		r.Parked = !r.Behind && r.Refusal != ""
+		r.Behind = r.Behind || r.Parked
+		ops[n-1].record = r
+		return nil
+	}}
+}
+
 // recordsStatement returns the SQL and the arguments that read what ops ask for.
 func (t *rowTable) recordsStatement(ops []*recordRead) (sql string, args []any) {
 	kinds, keys := kindsAndKeys(ops)
@@ -74,3 +176,38 @@ func (t *rowTable) recordsStatement(ops []*recordRead) (sql string, args []any) 
 	}
 	return t.sql.readWithRows, []any{kinds, keys, rowsOnly, numbers, ids}
 }
+
+func (e engine) View(ctx context.Context, key string) ([]byte, error) {
+	views, err := queryColumn[[]byte](ctx, e, e.sql.view, key)
+	if len(views) == 0 {
+		return nil, err
+	}
+	return views[0], err
+}
+
+func (e engine) Present(ctx context.Context, key string, ids []string) ([]string, error) {
+	if err := e.checkBundled(); err != nil {
+		return nil, err
+	}
+
+	if err := e.check(ids...); err != nil {
+		return nil, classify(ctx, err)
+	}
+	return queryColumn[string](ctx, e, e.sql.present, key, ids)
+}
+
+func (e engine) Rows(ctx context.Context, key string) ([]durable.StoredRow, error) {
+	if err := e.checkBundled(); err != nil {
+		return nil, err
+	}
+
+	columns := func(r *durable.StoredRow) []any { return []any{&r.ID, &r.Body} }
+	return queryRows(ctx, e, columns, e.sql.rows, key)
+}
+
+func (e engine) List(ctx context.Context, of durable.Listing, from string) (keys []string, next string, err error) {
+	byListing := [...]string{e.sql.keys, e.sql.behind, e.sql.parked}
+	return e.listKeys(ctx, byListing[of], from)
+}
+
+func (e engine) Lag(ctx context.Context) (backends.Lag, error) { return e.queryLag(ctx, e.sql.lag) }

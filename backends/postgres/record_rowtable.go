@@ -2,7 +2,7 @@ package postgres
 
 import (
 	"context"
-	"sync"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -51,11 +51,65 @@ func (t *rowTable) close() {
 	closeAll(t.recordReads.Close, t.settles.close, t.puts.close, t.rounds.sideBySide.Close, t.rounds.trying.Close, t.rounds.waiting.Close)
 }
 
-// closeAll closes groups at the same time, so that none goes on with its queue while another waits for a running call.
-func closeAll(closers ...func()) {
-	var closing sync.WaitGroup
-	for _, closeGroup := range closers {
-		closing.Go(closeGroup)
+// rowTableQueries has the statements that depend on where the rows are. They follow the rules of [queries].
+type rowTableQueries struct {
+	settle, settleOne, put, remove, readWithRows string
+
+	through throughQueries
+}
+
+// newRowTableQueries takes the result of [rowClauses.placeholders].
+func newRowTableQueries(r *strings.Replacer) rowTableQueries {
+	return rowTableQueries{
+		through: newThroughQueries(r),
+
+		// Arguments: kinds, keys, fences, whether there is a view, views; and for the rows: the
+		// numbers of their operations, ids, bodies.
+		settle: r.Replace(`
+WITH op AS MATERIALIZED (
+	SELECT * FROM unnest($1::text[], $2::text[], $3::bigint[], $4::bool[], $5::bytea[])
+	WITH ORDINALITY AS op (kind, key, fence, shows, view, n) ` + inKeyOrder + `
+), settled AS (
+	UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = false, refusal = NULL, view = CASE WHEN shows THEN op.view ELSE record.view END
+	FROM op WHERE record.kind = ANY (ARRAY[op.kind]) AND record.key = op.key AND record.fence # SALT = op.fence
+	RETURNING n, record.kind, record.key
+), written AS (
+	INSERT_SETTLED
+)
+SELECT n FROM settled`),
+
+		// Arguments: kind, key, fence, whether there is a view, view; and for the rows: ids, bodies.
+		settleOne: r.Replace(`
+WITH settled AS (
+	UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence'), behind = false, refusal = NULL, view = CASE WHEN $4::bool THEN $5::bytea ELSE view END
+	WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint
+	RETURNING kind, key
+), written AS (
+	INSERT_OF_ONE_SETTLED
+)
+SELECT 1::bigint FROM settled`),
+
+		// Arguments: kinds, keys, ids, bodies. Of several rows with one ID the first is inserted, so
+		// puts that overlap keep the order of their rows.
+		put: r.Replace("\nINSERT_UNFENCED"),
+
+		// Arguments: kind, key, fence. It deletes the record and its rows.
+		remove: r.Replace(`
+WITH gone AS (
+	DELETE FROM SCHEMA.record WHERE kind = $1::text AND key = $2::text AND fence # SALT = $3::bigint RETURNING kind, key
+), rows AS (
+	DELETE_OF_GONE
+)
+SELECT 1::bigint FROM gone`),
+
+		// Arguments: kinds, keys, whether the record is omitted; and for the rows: the numbers of their operations, ids.
+		// The result has the columns of read. A row has the fence 0, and its id in place of the refusal.
+		readWithRows: r.Replace(`
+SELECT n, fence # SALT, behind, coalesce(refusal, ''), body, ` + contended + `
+FROM unnest($1::text[], $2::text[], $3::bool[]) WITH ORDINALITY AS op (kind, key, omitted, n),
+LATERAL (SELECT * FROM SCHEMA.record WHERE NOT omitted AND kind = op.kind AND key = op.key OFFSET 0) AS record
+UNION ALL
+SELECT n, 0, false, found.id, body, false FROM unnest($4::bigint[], $5::text[]) AS asked (n, id),
+LATERAL (SELECT_ASKED OFFSET 0) AS found`),
 	}
-	closing.Wait()
 }

@@ -2,6 +2,8 @@ package postgres
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +37,64 @@ const (
 	begin  = "BEGIN ISOLATION LEVEL READ COMMITTED"
 	commit = "COMMIT"
 )
+
+// setTimeouts returns a statement that sets the timeouts of a transaction. Zero disables one.
+func setTimeouts(lock, idle time.Duration) string {
+	const roundUp = time.Millisecond - 1
+	return fmt.Sprintf("SELECT set_config('lock_timeout', '%d', true), set_config('idle_in_transaction_session_timeout', '%d', true)",
+		(lock + roundUp).Milliseconds(), (idle + roundUp).Milliseconds())
+}
+
+// checkDeferred runs deferred constraints and triggers before the COMMIT. If they failed during the COMMIT instead, the
+// outcome of the write would count as unknown.
+const checkDeferred = "SET CONSTRAINTS ALL IMMEDIATE"
+
+// The transaction states that the server reports after each statement.
+const (
+	txIdle = 'I' // No transaction is open.
+	txOpen = 'T' // A transaction is open, and none of its statements has failed.
+)
+
+// beginRead precedes every read. It returns whether the server is a standby and its [serverRun], and it
+// applies pinPlans.
+var beginRead = "SELECT pg_is_in_recovery(), CASE WHEN " + synchronous + " THEN " + currentRun + " ELSE 0 END, ARRAY[" + pinPlans + "]"
+
+// query runs a read in one round trip, and returns the run of the server that has answered it. If the connection
+// turns out to be dead before the reply has begun, query repeats the read on another.
+func (d *DB) query(ctx context.Context, read statement) (serverRun, error) {
+	return d.queryBy(ctx, func(conn *pgx.Conn, serverState statement) error { return send(ctx, conn, serverState, read) })
+}
+
+// queryBy implements query. sendRead must send serverState, and then the read.
+func (d *DB) queryBy(ctx context.Context, sendRead func(conn *pgx.Conn, serverState statement) error) (run serverRun, err error) {
+	var standby bool
+	var answered atomic.Bool
+	// The server sends this row with the first bytes of the reply, however large that is.
+	serverState := statement{sql: beginRead, each: func(rows pgx.Rows) error {
+		answered.Store(true)
+		return rows.Scan(&standby, (*int64)(&run), nil)
+	}}
+
+	deadAfter := askServer
+	if d.conns.pooled { // The server cannot say which session is ours.
+		deadAfter = silenceLimit
+	}
+
+	for {
+		err = d.conns.use(ctx, deadAfter, &answered, func(conn *pgx.Conn) error {
+			err := sendRead(conn, serverState)
+			if standby {
+				return ErrStandby
+			}
+			return err
+		})
+		if !errors.Is(err, errDeadConn) || answered.Load() {
+			return run, err
+		}
+
+		deadAfter *= 4 // Behind a pooler, the read may merely have been slow. askServer is zero, and stays so.
+	}
+}
 
 // transactOnce runs statements in a transaction with this lock timeout, normally in one round trip.
 func (d *DB) transactOnce(ctx context.Context, lockTimeout time.Duration, statements ...statement) error {
@@ -86,6 +146,17 @@ func (d *DB) withConn(ctx context.Context, f func(*pgx.Conn) error) error {
 		}
 		return err
 	})
+}
+
+// inSlot runs the function call in one of the Config.MaxViewConns concurrency slots. It waits for a slot for at most
+// the duration wait. Limiting the slots leaves connections of the pool for commits and reads, including the reads of
+// view functions.
+func (d *DB) inSlot(ctx context.Context, class share.Class, wait time.Duration, call func() error) error {
+	err := d.gate.Run(ctx, class, wait, call)
+	if errors.Is(err, share.ErrBusy) {
+		return &notSentError{fmt.Errorf("Config.MaxViewConns: %w", err)}
+	}
+	return err
 }
 
 // send runs statements in one round trip. If the last is a COMMIT and the server got that far, the
@@ -156,4 +227,21 @@ func commitError(ctx context.Context, err error) error {
 		return err
 	}
 	return ctx.Err()
+}
+
+// rollBackIfOpen ends the transaction, if it is still open. If that fails, the pool closes conn.
+func rollBackIfOpen(ctx context.Context, conn *pgx.Conn) {
+	if conn.IsClosed() || conn.PgConn().TxStatus() == txIdle {
+		return
+	}
+
+	ctx, cancel := outlastingCallers(ctx)
+	defer cancel()
+	conn.Exec(ctx, "ROLLBACK")
+}
+
+// outlastingCallers returns the context for a request that writes nothing. It is normal for all callers to leave a round, and
+// pgx would close the connection if that ended the request.
+func outlastingCallers(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), 2*turnLimit)
 }

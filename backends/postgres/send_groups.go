@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/stable/share"
@@ -26,6 +27,9 @@ func kindsAndKeys[T interface{ location() storeKey }](ops []T) (kinds, keys []st
 	return kinds, keys
 }
 
+// distinct returns texts in sorted order, without duplicates.
+func distinct(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }
+
 // groupConfig returns the default configuration for a group of d, which collects waiting operations into batches for run.
 func groupConfig[T any](d *DB, run func(context.Context, []T) []error) share.Config[T] {
 	return share.Config[T]{
@@ -38,6 +42,15 @@ func groupConfig[T any](d *DB, run func(context.Context, []T) []error) share.Con
 	}
 }
 
+// closeAll closes groups at the same time, so that none goes on with its queue while another waits for a running call.
+func closeAll(closers ...func()) {
+	var closing sync.WaitGroup
+	for _, closeGroup := range closers {
+		closing.Go(closeGroup)
+	}
+	closing.Wait()
+}
+
 // maxStatement bounds the bytes of a statement, and so of a write. PostgreSQL ends the session if a message has 1 GB,
 // and the outcome would be unknown. The bound is an eighth of that, because some query modes of pgx send bodies as
 // text, which doubles their size, and need a buffer of twice the size of that text.
@@ -45,6 +58,14 @@ const maxStatement = 128 << 20
 
 // sized is a read or write. size returns the number of bytes that it adds to a statement.
 type sized interface{ size() int }
+
+func lookupSize(key string, ids []string) int {
+	size := len(key)
+	for _, id := range ids {
+		size += len(id)
+	}
+	return size
+}
 
 // statementFunc runs ops in one statement or transaction, and returns an error if that fails as a whole. Initially errs
 // holds a conflict error for each operation. The function must set errs[i] to nil if ops[i] has succeeded.

@@ -86,18 +86,6 @@ type rowWrite interface {
 	target() lockTarget
 }
 
-func (op *commitOp) target() lockTarget { return lockTarget{storeKey: op.storeKey, fence: op.fence} }
-func (op *settleOp) target() lockTarget { return lockTarget{storeKey: op.storeKey, fence: op.fence} }
-func (op *putOp) target() lockTarget    { return lockTarget{storeKey: op.storeKey, fence: neverLocked} }
-
-func (op *logOp) target() lockTarget {
-	return lockTarget{storeKey: op.storeKey, isLog: true, fence: int64(op.readFence)}
-}
-
-func (op *moveOp) target() lockTarget {
-	return lockTarget{storeKey: op.storeKey, isLog: true, fence: anyFence}
-}
-
 func targetsOf[T rowWrite](batch []T) []lockTarget {
 	targets := make([]lockTarget, len(batch))
 	for i, op := range batch {

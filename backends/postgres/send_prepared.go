@@ -104,3 +104,9 @@ func (d *DB) forgetStatement(ctx context.Context, conn *pgx.Conn, sql string) {
 	}
 	delete(memory, sql)
 }
+
+// knowsTypes reports whether pgx asks the server for the types of a statement's parameters, caches them, and encodes
+// the arguments for these types. Otherwise pgx encodes each argument according to its Go type.
+func (d *DB) knowsTypes() bool {
+	return d.queryMode != pgx.QueryExecModeExec && d.queryMode != pgx.QueryExecModeSimpleProtocol
+}
