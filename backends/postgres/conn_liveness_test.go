@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
@@ -183,4 +184,65 @@ func TestL145OnlyDeadConnectionsAreClosed(t *testing.T) {
 			assert.Equal(t, fmt.Sprint(kept), fmt.Sprint(size-dead))
 		})
 	}
+}
+
+// L83: every connection of the pool drops packets, as after a failover, while new ones work. They
+// are either pinged before their next use, or used at once.
+func TestL83DeadConnections(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("waits for connections to be found dead")
+	}
+	pooler := assert.Value(server.Pooler())
+	t.Cleanup(func() { pooler.Close() })
+	for name, socket := range map[string]string{"pinged": server.Socket(), "busy": server.Socket(), "pooler": pooler.Socket()} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := assert.Value(proxy.New("unix", socket))
+			pool := newPool(t, connStringOf(p.Addr().String())+" default_query_exec_mode=exec", func(c *pgxpool.Config) {
+				smallestDefault(c)
+				c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return name == "pinged" }
+			})
+			s := newShownLogs(open(t, pool, newSchema(t)))
+			t.Cleanup(func() { p.Close() })
+			for _, conn := range concurrently(4, func(int) *pgxpool.Conn { return assert.Value(pool.Acquire(t.Context())) }) {
+				conn.Release()
+			}
+			p.BlackHole()
+			assert.Must(t, errors.Join(concurrently(4, func(int) error { _, err := s.Lag(t.Context(), "kit"); return err })...))
+			assert.Must(t, errors.Join(concurrently(30, func(key int) error {
+				_, err := s.pipelineOf(inBatch).Call(t.Context(), fmt.Sprint(key), []string{"a"})
+				return err
+			})...))
+			if name != "busy" {
+				return
+			}
+			p.BlackHole()
+			_, err := s.Commit(t.Context(), "new", emptyLog, appended(emptyLog))
+			if !errors.Is(err, backends.ErrUnknown) || errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("a write on a dead connection: got %v, want it unknown before its deadline", err)
+			}
+			assert.Value(s.Commit(t.Context(), "new", emptyLog, appended(emptyLog)))
+		})
+	}
+}
+
+// slowLink receives 40 KB a second.
+type slowLink struct{ net.Conn }
+
+func (l slowLink) Read(p []byte) (int, error) {
+	n, err := l.Conn.Read(p[:min(len(p), 4000)])
+	time.Sleep(time.Duration(n) * time.Second / 40_000)
+	return n, err
+}
+
+// L83: the server is idle while its reply, which fits the socket's buffer, arrives for 3 s.
+func TestL83LargeReplyOnASlowLink(t *testing.T) {
+	t.Parallel()
+	e := newDB(t, func(c *pgxpool.Config) {
+		c.ConnConfig.AfterNetConnect = func(_ context.Context, _ *pgconn.Config, conn net.Conn) (net.Conn, error) { return slowLink{conn}, nil }
+	}).Engine("test")
+	_, _, err := e.CommitLog(t.Context(), "k", 0, make([]byte, 120_000), []durable.StoredEntry{{ID: "a", Body: []byte("0")}})
+	assert.Must(t, err)
+	assert.Equal(t, len(assert.Value(e.ReadLog(t.Context(), "k", nil)).State), 120000)
 }

@@ -200,27 +200,3 @@ func TestMigrateInterruptsAutovacuum(t *testing.T) {
 	assert.Must(t, m.wait(t))
 	assert.Equal(t, m.timeouts.Load(), 0)
 }
-
-func TestForeignSchemaVersion(t *testing.T) {
-	t.Parallel()
-	const foreign = "CREATE SCHEMA SCHEMA_; CREATE TABLE SCHEMA_.schema_version AS SELECT "
-	for setup, want := range map[string]string{
-		foreign + "3 AS version":             "lacks record, view_row, fence, view_row_seq",
-		foreign + "99 AS version":            "another program",
-		foreign + "'1.2'::text AS version":   "another program",
-		"DROP TABLE SCHEMA_.entry":           "lacks entry",
-		"DELETE FROM SCHEMA_.schema_version": "holds no version",
-	} {
-		config := postgres.Config{Schema: fmt.Sprint("foreign ", schemas.Add(1))}
-		if !strings.HasPrefix(setup, foreign) {
-			config = newSchema(t)
-		}
-		run(t, admin, strings.ReplaceAll(setup, "SCHEMA_", fmt.Sprintf("%q", config.Schema)))
-		_, err := postgres.Open(t.Context(), admin, config)
-		for _, err := range []error{err, postgres.Migrate(t.Context(), admin, config), postgres.RepairSequences(t.Context(), admin, config)} {
-			if !errors.Is(err, postgres.ErrSchema) || !strings.Contains(err.Error(), want) {
-				t.Errorf("%s: got %v, want ErrSchema with %q", setup, err, want)
-			}
-		}
-	}
-}

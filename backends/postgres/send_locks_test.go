@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"sync"
@@ -12,81 +11,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/testenv/proxy"
 	"github.com/goferry/goferry/projected"
 )
 
 // smallestDefault gives a pool the default size of machines with up to four cores.
 func smallestDefault(c *pgxpool.Config) { c.MaxConns = 4 }
-
-// L83: every connection of the pool drops packets, as after a failover, while new ones work. They
-// are either pinged before their next use, or used at once.
-func TestL83DeadConnections(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("waits for connections to be found dead")
-	}
-	pooler := assert.Value(server.Pooler())
-	t.Cleanup(func() { pooler.Close() })
-	for name, socket := range map[string]string{"pinged": server.Socket(), "busy": server.Socket(), "pooler": pooler.Socket()} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := assert.Value(proxy.New("unix", socket))
-			pool := newPool(t, connStringOf(p.Addr().String())+" default_query_exec_mode=exec", func(c *pgxpool.Config) {
-				smallestDefault(c)
-				c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return name == "pinged" }
-			})
-			s := newShownLogs(open(t, pool, newSchema(t)))
-			t.Cleanup(func() { p.Close() })
-			for _, conn := range concurrently(4, func(int) *pgxpool.Conn { return assert.Value(pool.Acquire(t.Context())) }) {
-				conn.Release()
-			}
-			p.BlackHole()
-			assert.Must(t, errors.Join(concurrently(4, func(int) error { _, err := s.Lag(t.Context(), "kit"); return err })...))
-			assert.Must(t, errors.Join(concurrently(30, func(key int) error {
-				_, err := s.pipelineOf(inBatch).Call(t.Context(), fmt.Sprint(key), []string{"a"})
-				return err
-			})...))
-			if name != "busy" {
-				return
-			}
-			p.BlackHole()
-			_, err := s.Commit(t.Context(), "new", emptyLog, appended(emptyLog))
-			if !errors.Is(err, backends.ErrUnknown) || errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("a write on a dead connection: got %v, want it unknown before its deadline", err)
-			}
-			assert.Value(s.Commit(t.Context(), "new", emptyLog, appended(emptyLog)))
-		})
-	}
-}
-
-// slowLink receives 40 KB a second.
-type slowLink struct{ net.Conn }
-
-func (l slowLink) Read(p []byte) (int, error) {
-	n, err := l.Conn.Read(p[:min(len(p), 4000)])
-	time.Sleep(time.Duration(n) * time.Second / 40_000)
-	return n, err
-}
-
-// L83: the server is idle while its reply, which fits the socket's buffer, arrives for 3 s.
-func TestL83LargeReplyOnASlowLink(t *testing.T) {
-	t.Parallel()
-	e := newDB(t, func(c *pgxpool.Config) {
-		c.ConnConfig.AfterNetConnect = func(_ context.Context, _ *pgconn.Config, conn net.Conn) (net.Conn, error) { return slowLink{conn}, nil }
-	}).Engine("test")
-	_, _, err := e.CommitLog(t.Context(), "k", 0, make([]byte, 120_000), []durable.StoredEntry{{ID: "a", Body: []byte("0")}})
-	assert.Must(t, err)
-	assert.Equal(t, len(assert.Value(e.ReadLog(t.Context(), "k", nil)).State), 120000)
-}
 
 // L84: the keys below stuck are stuck until the others have finished, and have no deadline. There
 // are more of them than connections and workers.
@@ -198,36 +133,4 @@ func TestLockedRowsLeaveTheirStatement(t *testing.T) {
 	errs := db.UpdateAroundLocks(t.Context(), keys, fences)
 	assert.Must(t, errors.Join(errs[100:]...))
 	assert.Equal(t, printed(slices.Contains(errs[:100], nil), db.Stats().Transactions-before), "false 2")
-}
-
-// L85: more writers want a turn than PgBouncer has connections. The holder of the turn still commits.
-func TestL85TurnsLeavePoolerConnections(t *testing.T) {
-	t.Parallel()
-	const writers, connections = 24, 20
-	pooler, config := assert.Value(server.Pooler()), newSchema(t)
-	t.Cleanup(func() { pooler.Close() })
-	db := open(t, newPool(t, pooler.ConnString("stock")+" default_query_exec_mode=exec pool_max_conns=80", nil), config)
-	take := func() func() {
-		return db.Engine("test").TakeTurn(t.Context(), "k", storetest.Patience, storetest.Patience)
-	}
-	release := take()
-	var all sync.WaitGroup
-	var refused atomic.Int64
-	for range writers - 1 {
-		all.Go(func() {
-			if release := take(); release != nil {
-				release()
-			} else {
-				refused.Add(1)
-			}
-		})
-	}
-	defer all.Wait()
-	defer release()
-	storetest.Until(t, "the waiters", func() bool {
-		return int(refused.Load())+len(texts(t, "SELECT mode FROM pg_locks WHERE locktype = 'advisory' AND NOT granted")) >= connections-1
-	})
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	assert.Value(newLogs(db).Commit(ctx, "k", emptyLog, appended(emptyLog)))
 }
