@@ -22,7 +22,7 @@ func (e engine) ForTx(tx any) durable.TxEngine {
 }
 
 // batchEngine runs views that take a [Batch]. A write first tries a transaction that it shares with other keys, as
-// shared.go describes. A write that makes the shared transaction fail then runs in a transaction of its own, as for a
+// log_batch_shared.go describes. A write that makes the shared transaction fail then runs in a transaction of its own, as for a
 // [Tx] view, so that its key gets its own error.
 type batchEngine struct{ engine }
 

@@ -35,7 +35,7 @@ func (tx sharedTx) sections(byWrite [][]statement) [][]statement {
 // of ops[i]. It sets errs[i] to nil if it has written ops[i]. If it returns an error, the transaction is rolled back.
 type sharedWrite[T any] = func(ctx context.Context, tx sharedTx, ops []T, batches [][]Batch, errs []error) error
 
-// sharedRunner runs and retries the batches of one group of a view. shared.go describes the protocol.
+// sharedRunner runs and retries the batches of one group of a view. log_batch_shared.go describes the protocol.
 type sharedRunner[T rowWrite] struct {
 	*sharedView
 	class   share.Class // Which slots the transactions may take.

@@ -9,7 +9,7 @@ package postgres
 //     and reads again. That also covers a migration tool, and a build that has outlived its client.
 //  2. It claims the step with an advisory lock, and checks that the step is still the next.
 //  3. It runs the step on a second connection. The claim ends after claimTime, when others can see the step itself.
-//     An empty table is indexed without CONCURRENTLY: see rows_index_empty.go.
+//     An empty table is indexed without CONCURRENTLY: see record_pages_index_empty.go.
 //
 // A lock of the building session would be simpler, but a pooler would hand that session to other clients.
 

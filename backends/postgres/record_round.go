@@ -21,7 +21,7 @@ import (
 //  3. A second round trip makes the writes and commits, which releases the locks.
 //
 // A trying round takes only the locks that are free, so it never waits for another process. A waiting round queues for its
-// locks in the server, which is what keeps a slow process from starving. round_queues.go chooses between them.
+// locks in the server, which is what keeps a slow process from starving. record_round_queues.go chooses between them.
 //
 // The writes are those of CommitWithRows, so the fence still decides each commit. A round judges nothing: a caller whose
 // read has failed, or whose write was refused or late, makes that request again outside the round. The exception is

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// This file is the caller's side of a round: see round.go.
+// This file is the caller's side of a round: see record_round.go.
 
 var _ hint.Place[backends.Fence, durable.StoredRecord, durable.StoredRow] = (*place)(nil)
 
