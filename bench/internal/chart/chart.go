@@ -13,7 +13,7 @@ import (
 // The layout of the chart, in pixels.
 const (
 	margin     = 16
-	plotTop    = 56
+	plotTop    = 76
 	longestBar = 155
 	valueWidth = 67
 	rowHeight  = 21
@@ -23,7 +23,7 @@ const (
 	ourColour   = "#0969da"
 	otherColour = "#8c959f"
 
-	legend = `<tspan fill="` + ourColour + `" font-weight="bold">Blue bars are goferry.</tspan> Each panel has its own scale.`
+	legend = `<tspan fill="` + ourColour + `" font-weight="bold">Blue bars are goferry.</tspan> `
 )
 
 // panelsPerRow is the number of workloads on each network.
@@ -36,13 +36,14 @@ type Chart struct {
 	Labels     map[string]string         // of the contenders that do not go by their names
 	LabelWidth int                       // the room for the name of a contender, in pixels
 	Heading    func(suite.Result) string // of a panel
-	Relative   bool                      // whether the bars show ratios to the baseline, instead of rates
+	OneScale   bool                      // whether all panels have the same scale
 }
 
 // drawing is the SVG of a chart, as far as it has been written.
 type drawing struct {
 	Chart
 	bytes.Buffer
+	highestRate float64 // of all panels
 }
 
 // Draw returns the SVG for results.
@@ -57,6 +58,10 @@ func (c Chart) Draw(results []suite.Result) []byte {
 	rows := (len(results) + panelsPerRow - 1) / panelsPerRow
 
 	d := drawing{Chart: c}
+	for _, r := range results {
+		d.highestRate = max(d.highestRate, r.HighestRate())
+	}
+
 	d.frame(2*margin+panelsPerRow*panelWidth, plotTop+rows*panelHeight-margin)
 	for i, r := range results {
 		d.panel(r, margin+i%panelsPerRow*panelWidth, plotTop+i/panelsPerRow*panelHeight)
@@ -74,25 +79,27 @@ func (d *drawing) frame(width, height int) {
 	d.add(`<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%[2]d" viewBox="0 0 %[1]d %[2]d" font-family="Helvetica, Arial, sans-serif" font-size="13" fill="#1f2328">`, width, height)
 	d.add(`<rect width="%d" height="%d" rx="6" fill="#fff"/>`, width, height)
 	d.text(margin, 22, `font-size="16" font-weight="bold"`, d.Title)
-	d.text(width-margin, 22, `text-anchor="end" fill="#59636e"`, legend)
+	d.text(margin, 44, `fill="#59636e"`, legend+d.scaleNote())
+}
+
+func (c Chart) scaleNote() string {
+	if c.OneScale {
+		return "All panels have the same scale."
+	}
+	return "Each panel has its own scale."
 }
 
 func (d *drawing) panel(r suite.Result, x, y int) {
 	d.text(x, y, `font-weight="bold"`, d.Heading(r))
 
-	figure, unit := r.Rate, ""
-	if d.Relative {
-		figure, unit = r.Ratio, "x"
-	}
-
-	highest := 0.0
-	for _, name := range r.Contenders {
-		highest = max(highest, figure(name).Median())
+	highest := r.HighestRate()
+	if d.OneScale {
+		highest = d.highestRate
 	}
 
 	for _, name := range r.Contenders {
 		y += rowHeight
-		length := int(longestBar * figure(name).Median() / highest)
+		length := int(longestBar * r.Rate(name).Median() / highest)
 		colour := otherColour
 		if slices.Contains(d.Ours, name) {
 			colour = ourColour
@@ -100,6 +107,6 @@ func (d *drawing) panel(r suite.Result, x, y int) {
 
 		d.text(x, y, "", cmp.Or(d.Labels[name], name))
 		d.add(`<rect x="%d" y="%d" width="%d" height="14" fill="%s"/>`, x+d.LabelWidth, y-7, max(length, 1), colour)
-		d.text(x+d.LabelWidth+length+6, y, "", figure(name).String()+unit)
+		d.text(x+d.LabelWidth+length+6, y, "", r.Rate(name).String())
 	}
 }

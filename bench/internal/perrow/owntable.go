@@ -29,18 +29,19 @@ const (
 	openTable       = "OpenTable"
 )
 
-var onOwnTable = []string{transaction, fiveRequests, sixthRequest, sharedStatement, openTable}
+var onOwnTable = []string{transaction, fiveRequests, sixthRequest, sharedStatement}
 
 var threeInstances = workload{
-	name: "3 instances on 20 keys", callers: 64, keys: 20, instances: 3, contenders: []string{transaction, sharedStatement, openTable},
+	name: "3 instances on 20 keys", callers: 64, keys: 20, instances: 3, contenders: []string{transaction, sharedStatement},
+	pools: baselinePools(64 / 3),
 }
 
-// OwnTable compares the example owntable and postgres.OpenTable with one SQL transaction per entry on the same table of lines.
+// OwnTable compares the example owntable with one SQL transaction per entry on the same table of lines.
 var OwnTable = suite.Section{
 	Name: "owntable", Rounds: 5, Window: load.Window{Warm: 100 * time.Millisecond, Measure: 400 * time.Millisecond},
 	Summary: summarizeLoad,
 	Suites: []suite.Suite{ownTableSuite(slices.Concat(
-		loadsAt(0, "", onOwnTable), []workload{threeInstances}, loadsAt(time.Millisecond, " at 1 ms", onOwnTable),
+		pooledLoadsAt(0, "", onOwnTable), []workload{threeInstances}, pooledLoadsAt(time.Millisecond, " at 1 ms", onOwnTable),
 	))},
 }
 
@@ -54,7 +55,7 @@ func ownTableSuite(workloads []workload) suite.Suite {
 
 		round := func(ctx context.Context, selected suite.Workload, contender string) (load.Sample, error) {
 			i := slices.IndexFunc(workloads, func(w workload) bool { return w.name == selected.Name })
-			return ownTableRound{workloads[i], server.(postgresServer).admin, config}.run(ctx, contender)
+			return ownTableRound{workloads[i], server.(postgresServer).admin, config, selected.Pool}.run(ctx, contender)
 		}
 		return suite.Session{Round: round, Close: server.close}, nil
 	}
@@ -81,6 +82,7 @@ type ownTableRound struct {
 	workload
 	admin  *pgxpool.Pool
 	config suite.Config
+	pool   int // The connections of each instance of the transaction.
 }
 
 // run returns an error unless the lines and the balances end up with exactly the entries that were acknowledged.
@@ -176,6 +178,7 @@ func (r ownTableRound) open(ctx context.Context, contender string) (ledger, erro
 
 	switch contender {
 	case transaction:
+		config.MaxConns = int32(r.pool)
 		return withPlainLines(ctx, config)
 	case fiveRequests, sixthRequest, sharedStatement:
 		return withExample(ctx, config, contender)

@@ -18,7 +18,7 @@ func TestContendersOnAnOwnTableDoTheJob(t *testing.T) {
 	}
 
 	quick := suite.Config{Rounds: 1, Quick: true, Window: load.Window{Measure: 100 * time.Millisecond}}
-	workloads := []workload{loadsAt(0, "", onOwnTable)[1], threeInstances, largeTableLoads[0]}
+	workloads := []workload{pooledLoadsAt(0, "", onOwnTable)[1], threeInstances, largeTableLoads[0]}
 	results, err := ownTableSuite(workloads).Run(t.Context(), io.Discard, os.TempDir(), quick)
 	assert.Must(t, err)
 	assert.Equal(t, len(results), len(workloads))

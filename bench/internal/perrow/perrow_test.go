@@ -18,7 +18,7 @@ func TestContendersDoTheJob(t *testing.T) {
 		t.Skip("starts PostgreSQL")
 	}
 
-	workloads := append(loadsAt(0, "", onPostgres)[:2], uncacheable...)
+	workloads := append(pooledLoadsAt(0, "", onPostgres)[:2], uncacheable...)
 	quick := suite.Config{Rounds: 1, Quick: true, Window: load.Window{Measure: 100 * time.Millisecond}}
 	results, err := suiteOf("postgres", "PostgreSQL", startPostgres, workloads...).Run(t.Context(), io.Discard, os.TempDir(), quick)
 	assert.Must(t, err)

@@ -20,7 +20,7 @@ var Refusals = suite.Section{
 	Name: "refusals", Rounds: 5, Window: load.Window{Warm: 300 * time.Millisecond, Measure: 2 * time.Second},
 	Summary: summarizeReplicas, Page: report.Readme,
 	Suites: []suite.Suite{
-		replicaSuite("postgres-1ms", "PostgreSQL at 1 ms", checkingHost(time.Millisecond), refusing(0), refusing(0.1), refusing(1), refusing(10)),
+		replicaSuite("postgres-1ms", "PostgreSQL at 1 ms", checkingHost(time.Millisecond), refusing(0.1), refusing(1), refusing(10)),
 	},
 }
 
@@ -28,10 +28,12 @@ const (
 	addCheck = `ALTER TABLE entry ADD CONSTRAINT positive CHECK (cents > 0)`
 
 	// createTyped makes the baseline's table with that constraint under another name, because goferry has a table entry too.
-	createTyped = `CREATE TABLE line (account text, id text, n bigint, cents bigint CONSTRAINT positive CHECK (cents > 0), PRIMARY KEY (account, id))`
+	// Without the old row, OpenTable would warn that there are states but no rows.
+	createTyped = `CREATE TABLE line (account text, id text, n bigint, cents bigint CONSTRAINT positive CHECK (cents > 0), PRIMARY KEY (account, id));
+INSERT INTO line VALUES ('old', 'old', 0, 1)`
 
 	// countTyped is countOutbox for rows in that table.
-	countTyped = `SELECT (SELECT count(*) FROM line), sum((convert_from(body, 'UTF8')::json #>> '{state,entries}')::int)
+	countTyped = `SELECT (SELECT count(*) FROM line WHERE account <> 'old'), sum((convert_from(body, 'UTF8')::json #>> '{state,entries}')::int)
 FROM record WHERE kind = 'accounts'`
 )
 

@@ -1,6 +1,7 @@
 package perrow
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -38,6 +39,7 @@ func (f *fleet) round(ctx context.Context, l replicaLoad, d deployment) (_ load.
 	f.rounds++
 	db := f.host.database
 	db.Name = fmt.Sprint("db", f.rounds)
+	db.Pool = int32(cmp.Or(d.pool, replicaPool))
 
 	keys := make([]string, l.keys+d.processes*warmKeys)
 	for i := range keys {

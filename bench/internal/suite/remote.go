@@ -99,7 +99,7 @@ func Serve(ctx context.Context, suites []Suite, in io.Reader, out io.Writer) (er
 	defer func() { err = errors.Join(err, session.Close()) }()
 	for more := true; more; more = orders.Decode(&o) == nil {
 		w := s.Workloads[slices.IndexFunc(s.Workloads, func(w Workload) bool { return w.Name == o.Workload })]
-		sample, err := session.measure(ctx, w, w.Contenders[0])
+		sample, err := session.measure(ctx, w, trial{w.Contenders[0], w.Pool})
 		if err != nil {
 			return err
 		}

@@ -51,6 +51,11 @@ type Suite struct {
 type Workload struct {
 	Name       string
 	Contenders []string
+
+	// Pools has the sizes of the connection pool to try, by contender. The result has only the fastest.
+	Pools map[string][]int
+	// Pool tells [Session.Round] which of them to use. It is 0 for other contenders.
+	Pool int
 }
 
 // Session is a running database.
@@ -86,26 +91,34 @@ func (s Suite) Run(ctx context.Context, show io.Writer, parent string, c Config)
 	}
 	defer func() { err = errors.Join(err, session.Close()) }()
 	for _, w := range s.Workloads {
-		r := Result{s.Title, w.Name, w.Contenders, map[string][]load.Sample{}}
+		trials := w.trials()
+		samples := map[trial][]load.Sample{}
 		for round := range c.Rounds {
-			for i := range w.Contenders {
-				contender := w.Contenders[(round+i)%len(w.Contenders)]
-				sample, err := session.measure(ctx, w, contender)
+			for i := range trials {
+				t := trials[(round+i)%len(trials)]
+				sample, err := session.measure(ctx, w, t)
 				if err != nil {
-					return results, fmt.Errorf("%s, %s: %w", w.Name, contender, err)
+					return results, fmt.Errorf("%s, %s: %w", w.Name, t.contender, err)
 				}
-				r.Samples[contender] = append(r.Samples[contender], sample)
+				samples[t] = append(samples[t], sample)
 			}
 		}
+
+		r := Result{s.Title, w.Name, w.Contenders, withBestPools(trials, samples)}
 		results = append(results, r)
 		fmt.Fprintln(show, r)
 	}
 	return results, nil
 }
 
-func (s Session) measure(ctx context.Context, w Workload, contender string) (sample load.Sample, err error) {
+func (s Session) measure(ctx context.Context, w Workload, t trial) (sample load.Sample, err error) {
+	w.Pool = t.pool
 	runtime.GC()
-	pprof.Do(ctx, pprof.Labels("contender", contender), func(ctx context.Context) { sample, err = s.Round(ctx, w, contender) })
+	pprof.Do(ctx, pprof.Labels("contender", t.contender), func(ctx context.Context) { sample, err = s.Round(ctx, w, t.contender) })
+
+	if err == nil && t.pool > 0 {
+		sample.Counts[PoolSize] = float64(t.pool)
+	}
 	return sample, err
 }
 
