@@ -1,6 +1,9 @@
 package perrow
 
 import (
+	"time"
+
+	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
 )
@@ -13,7 +16,8 @@ const (
 
 // Index measures what outbox.Store.CreateIndex costs the writers.
 var Index = suite.Section{
-	Name: "index", Rounds: 5, Window: Loads.Window, Summary: summarizeIndex,
+	Name: "index", Rounds: 5, Window: load.Window{Warm: 150 * time.Millisecond, Measure: 750 * time.Millisecond},
+	Summary: summarizeIndex, Page: report.Readme,
 	Suites: []suite.Suite{
 		suiteOf("sqlite", "SQLite", startSQLite, loadsAt(0, "", []string{unindexed, indexed})...),
 		suiteOf("postgres", "PostgreSQL", startPostgres, loadsAt(0, "", []string{unindexed, indexed})...),
