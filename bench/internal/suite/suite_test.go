@@ -48,7 +48,11 @@ func TestFilter(t *testing.T) {
 		got := ""
 		for _, section := range kept {
 			for _, s := range section.Suites {
-				got += fmt.Sprintf("%s %s %v ", section.Name, s.Name, s.Workloads)
+				var workloads []string
+				for _, w := range s.Workloads {
+					workloads = append(workloads, fmt.Sprintf("{%s %v}", w.Name, w.Contenders))
+				}
+				got += fmt.Sprintf("%s %s %v ", section.Name, s.Name, workloads)
 			}
 		}
 		if got += fmt.Sprint(err); got != want {
