@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270101201553-cbba457d10ac
+	github.com/goferry/goferry v0.0.0-20270102010422-7da15c55addf
 	modernc.org/sqlite v1.62.0
 )
 
