@@ -26,7 +26,7 @@ func (w Workload) trials() (all []trial) {
 	return all
 }
 
-// withBestPools returns the samples of each contender's trial with the highest median rate. Choosing anew in every round
+// withBestPools returns the samples of each contender's trial with the highest median rate. Choosing again in every round
 // would turn noise into an advantage.
 func withBestPools(trials []trial, samples map[trial][]load.Sample) map[string][]load.Sample {
 	best := map[string][]load.Sample{}
