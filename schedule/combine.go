@@ -107,6 +107,9 @@ func (s Schedule) Within(d time.Duration) Schedule {
 		return func(t tick) (time.Duration, bool) {
 			delay, ok := step(t)
 			left := d - (t.now - began)
+			if t.spread != nil && ok && t.least <= left {
+				*t.spread = min(*t.spread, left-t.least)
+			}
 			return min(delay, left), ok && t.least <= left
 		}
 	}}
@@ -175,12 +178,20 @@ func (s Schedule) Jittered() Schedule { return s.JitteredBetween(0.8, 1.2) }
 
 // JitteredBetween multiplies each delay of s by a factor drawn uniformly between low and high. It
 // panics unless both are finite and 0 <= low <= high.
+//
+// It also spreads the wait that an error asks for, or the calls that a store has throttled together
+// would return together. That wait only grows, by a random fraction below high-low of itself, or of
+// a second if that is less. So [Schedule.Jittered] turns five seconds into 5 to 5.4.
 func (s Schedule) JitteredBetween(low, high float64) Schedule {
 	require(isFactor(low), "JitteredBetween: low must be finite and not negative, got %v", low)
 	require(isFactor(high), "JitteredBetween: high must be finite and not negative, got %v", high)
 	require(low <= high, "JitteredBetween: low must not be above high, got %v and %v", low, high)
 	return s.revise(func(t tick, delay time.Duration) (time.Duration, bool) {
-		return scale(delay, low+(high-low)*t.random()), true
+		fraction := (high - low) * t.random()
+		if t.spread != nil {
+			*t.spread = scale(min(t.least, time.Second), fraction)
+		}
+		return scale(delay, low+fraction), true
 	})
 }
 

@@ -32,6 +32,10 @@ type tick struct {
 	err    error          // the error of the function, nil if it succeeded
 	least  time.Duration  // how long that error asks to wait: see failure.RetryAfter
 	random func() float64 // uniform in [0, 1)
+
+	// spread is added to least, and jitter sets it. It is not part of the delay that a step returns, or a cap would remove it
+	// and a factor would multiply least. It is nil if least is zero.
+	spread *time.Duration
 }
 
 // stop is the step of a schedule that has ended.
@@ -52,14 +56,15 @@ func (s Schedule) Start() *Run { return &Run{schedule: s} }
 // not be used concurrently.
 type Run struct {
 	schedule Schedule
-	step     stepFunc  // nil before the first Next
-	began    time.Time // when Next was first called
+	step     stepFunc      // nil before the first Next
+	began    time.Time     // when Next was first called
+	spread   time.Duration // the spread of the current tick
 }
 
 // Next decides what follows after the function has run and returned err. If ok is true, run it
 // again after delay, which is never negative. Otherwise the schedule has ended, and all later calls
 // return false too. The delay is at least as long as err asks for, whatever the schedule says: see
-// [failure.RetryAfter].
+// [failure.RetryAfter]. Jitter makes that wait a little longer: see [Schedule.JitteredBetween].
 //
 // Schedules that count time include the time between two calls of Next. So call it when the
 // function has returned, before the delay.
@@ -71,12 +76,20 @@ func (r *Run) Next(err error) (delay time.Duration, ok bool) {
 	} else {
 		now = time.Since(r.began)
 	}
-	least := failure.After(err)
-	delay, ok = r.step(tick{now: now, err: err, least: least, random: callctx.Jitter})
+
+	t := tick{now: now, err: err, least: failure.After(err), random: callctx.Jitter}
+	r.spread = 0
+	if t.least > 0 {
+		t.spread = &r.spread
+	}
+
+	delay, ok = r.step(t)
 	if !ok {
 		r.step = stop
 		return 0, false
 	}
+
+	least := add(t.least, r.spread)
 	return max(delay, least), true
 }
 
