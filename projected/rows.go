@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/rowpause"
 )
 
 // CountError means that a put returned the wrong number of errors. The outcome of its rows is then
@@ -45,6 +46,11 @@ func (e *CountError) Permanent() bool { return true }
 // If some rows fail the others are written all the same, and those that failed are returned with
 // their errors. All rows are given to one put: use [RowsChunked] if the store has a limit. Rows
 // panics if a function is nil, and names it.
+//
+// If the error of a row is a [failure.RetryAfter], later calls with the same environment leave that
+// row out until its pause has passed, and return it with that error. [Provided.Resume] and the visits
+// of a [Sweeper] send all rows. The function that Rows returns remembers up to 16,384 such rows in
+// memory, so make it once. Further rows, and those of other processes, may be sent early.
 func Rows[R any, K comparable, S any, ID comparable, Row any](
 	of func(S) iter.Seq2[ID, Row],
 	missing func(R, context.Context, K, S) ([]ID, error),
@@ -89,6 +95,8 @@ func projectRows[R any, K comparable, S any, ID comparable, Row any](
 		panic("projected: Rows: clear is nil")
 	}
 
+	pauses := new(rowpause.Memory[R, K, ID])
+
 	return func(env R, ctx context.Context, key K, record S) (Projection[ID], error) {
 		absent, err := missing(env, ctx, key, record)
 		if err != nil {
@@ -96,9 +104,17 @@ func projectRows[R any, K comparable, S any, ID comparable, Row any](
 		}
 
 		ids, rows := selectAbsent(of(record), absent)
-		pending, err := putAll(ctx, key, ids, rows, size, func(rows []Row) []error { return put(env, ctx, key, rows) })
-		if err != nil || len(pending) > 0 {
-			return pending, err
+		paused := pauses.Paused(env, ctx, key, ids)
+		ids, rows = withoutPaused(ids, rows, paused)
+
+		failed, err := putAll(ctx, key, ids, rows, size, func(rows []Row) []error { return put(env, ctx, key, rows) })
+		if err != nil {
+			return nil, err
+		}
+		pauses.Sent(env, key, ids, failed)
+
+		if pending := rowpause.Join(failed, paused); len(pending) > 0 {
+			return pending, nil
 		}
 
 		if err := ctx.Err(); err != nil {
@@ -127,6 +143,22 @@ func selectAbsent[ID comparable, Row any](entries iter.Seq2[ID, Row], absent []I
 		}
 	}
 	return ids, rows
+}
+
+// withoutPaused removes the entries that paused has from ids, and their rows from rows. It modifies both.
+func withoutPaused[ID comparable, Row any](ids []ID, rows []Row, paused Projection[ID]) ([]ID, []Row) {
+	if len(paused) == 0 {
+		return ids, rows
+	}
+
+	dueIDs, dueRows := ids[:0], rows[:0]
+	for i, id := range ids {
+		if paused[id] == nil {
+			dueIDs = append(dueIDs, id)
+			dueRows = append(dueRows, rows[i])
+		}
+	}
+	return dueIDs, dueRows
 }
 
 // putAll writes rows in chunks of size, or all at once if size is 0. ids has the ID of each row. It returns

@@ -19,7 +19,7 @@ package projected
 //     the backoff queues it again. A conflict and the limit on one visit's work (ErrBehind) are not failures.
 //  5. Each round also polls a few logs that are in backoff, to notice an operator's repair (sweep_poll.go).
 //  6. When the listing ends, the round forgets the keys that are no longer pending, calls OnRound
-//     (sweep_report.go) and pauses. It does not wait for its visits.
+//     (sweep_report.go) and pauses, longer on a busy store (sweep_busy.go). It does not wait for its visits.
 //
 // The states of a key:
 //
@@ -105,6 +105,9 @@ type sweep[K, ID comparable] struct {
 	running map[K]time.Time // the keys that are being visited or polled, and since when
 	stopped bool            // Run is only waiting for the last visits.
 
+	busy         *busyDetector[K] // nil unless the pauses are the default ones
+	listingBegan time.Time        // when the latest listing began
+
 	rounds     int   // the number of rounds begun, which is also the number of the current one
 	counts     Round // what the latest listing has counted so far
 	listingErr error // the error of the latest listing that has ended; errNoRound before the first
@@ -150,6 +153,7 @@ func (s *Sweeper[K, ID]) newSweep(ctx context.Context) *sweep[K, ID] {
 		ctx:        ctx,
 		keys:       map[K]*keyEntry{},
 		running:    map[K]time.Time{},
+		busy:       newBusyDetector(s),
 		listingErr: errNoRound,
 	}
 

@@ -28,7 +28,8 @@ func (r *sweep[K, ID]) runRound() time.Duration {
 	r.mu.Lock()
 	r.rounds++
 	r.counts = Round{}
-	r.listingProgress = time.Now()
+	r.listingBegan = time.Now()
+	r.listingProgress = r.listingBegan
 	r.listingAllowance = r.listTimeout + r.Timeout // Timeout is for countParked.
 	r.mu.Unlock()
 
@@ -150,7 +151,7 @@ func (r *sweep[K, ID]) countParked() error {
 }
 
 // nextPause returns the next pause of [Sweeper].Every, and restarts that schedule when it has ended. If it has
-// no pause at all, or panics, the pause is about a second.
+// no pause at all, or panics, the pause is the default one.
 func (r *sweep[K, ID]) nextPause() (pause time.Duration, err error) {
 	hasPause := false
 	err = runInGoroutine(func() error {
@@ -166,7 +167,21 @@ func (r *sweep[K, ID]) nextPause() (pause time.Duration, err error) {
 	}
 
 	if !hasPause {
-		pause, _ = defaultPauses.Start().Next(nil)
+		pause = r.defaultPause()
 	}
 	return max(pause, minPause), err
+}
+
+// defaultPause returns about a second, or more on a busy store. A listing that has failed may have missed keys that need
+// the sweeper, so it is repeated soon in either case.
+func (r *sweep[K, ID]) defaultPause() time.Duration {
+	pause, _ := defaultPauses.Start().Next(nil)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.listingErr == nil && r.busy.isBusy() {
+		return busyPauseFactor * pause
+	}
+	return pause
 }

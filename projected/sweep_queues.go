@@ -189,6 +189,11 @@ func (r *sweep[K, ID]) fillSlotsLaterLocked(id queueID, wait time.Duration) {
 // startLocked starts the goroutine of a key to which admitLocked has given a slot. The goroutine polls the key if the
 // key is in backoff, and otherwise visits it.
 func (r *sweep[K, ID]) startLocked(key K, e *keyEntry, slot *fair.Slot, early bool) {
+	var listingBegan time.Time
+	if !e.woken && e.listedIn == r.rounds {
+		listingBegan = r.listingBegan
+	}
+
 	r.running[key] = time.Now()
 	e.state = keyRunning
 	e.slot = slot
@@ -201,7 +206,7 @@ func (r *sweep[K, ID]) startLocked(key K, e *keyEntry, slot *fair.Slot, early bo
 	}
 
 	queue := e.queue // The goroutine may not read e without the lock.
-	r.visits.Go(func() { r.runVisit(key, queue, slot, early) })
+	r.visits.Go(func() { r.runVisit(key, queue, slot, early, listingBegan) })
 }
 
 // releaseLocked frees the slot of a key whose visit or poll has ended, and gives it to the next key. It queues key

@@ -13,6 +13,7 @@ import (
 
 // visitResult is what the sweep needs to know about a visit in order to schedule the key's next one.
 type visitResult struct {
+	found      recordState     // what the visit has read
 	done       bool            // Nothing is pending any more.
 	noBackoff  bool            // The visit ended with a conflict or with ErrBehind, neither of which is a failure.
 	hasMore    bool            // The visit has asked to continue a backlog: see [fair.ErrMore].
@@ -22,8 +23,8 @@ type visitResult struct {
 
 // runVisit is the goroutine of one visit. It projects key, calls OnVisit, and releases the visit's concurrency slot.
 // The parameter queue is the queue that gave the slot, and early says that the slot has yet to be granted: see
-// sweep_early.go.
-func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early bool) {
+// sweep_early.go. For listingBegan, see [busyDetector.noteVisit].
+func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early bool, listingBegan time.Time) {
 	growStack(-1)
 
 	ctx, cancel := context.WithTimeout(r.ctx, r.Timeout)
@@ -50,7 +51,7 @@ func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early boo
 	defer func() {
 		result.done = err == nil && len(pending) == 0
 		result.stalls = values.stalls.all()
-		r.endVisit(key, result)
+		r.endVisit(key, listingBegan, result)
 	}()
 	defer func() {
 		cancelled := err != nil && r.ctx.Err() != nil
@@ -60,10 +61,12 @@ func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early boo
 	}()
 
 	err = runRecovered(func() (err error) {
-		pending, err = r.visit(values.attachTo(ctx), key, &r.wiring)
+		var found recordState
+		pending, found, err = r.visit(values.attachTo(ctx), key, &r.wiring)
 
 		// This calls methods of the user's errors, which may panic too.
 		result = visitResult{
+			found:      found,
 			retryAfter: retryAfterOf(pending, err),
 			noBackoff:  failure.IsConflict(err) || errors.Is(err, ErrBehind),
 		}
@@ -87,9 +90,11 @@ func (r *sweep[K, ID]) slotFinisher(slot *fair.Slot) func() {
 }
 
 // endVisit forgets key or sets its backoff, according to result, and releases its slot.
-func (r *sweep[K, ID]) endVisit(key K, result visitResult) {
+func (r *sweep[K, ID]) endVisit(key K, listingBegan time.Time, result visitResult) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
+	r.busy.noteVisit(key, listingBegan, result)
 
 	e := r.keys[key]
 	e.pollAfter = time.Now().Add(result.retryAfter)

@@ -43,6 +43,14 @@ type Sweeper[K, ID comparable] struct {
 	// Every has the pauses between two rounds. A pause is at least 50 ms long. When the schedule
 	// ends it restarts. If it has no pause at all, as the zero value has none, or if it panics,
 	// the pause is about a second, with jitter.
+	//
+	// With the zero value, the sweeper leaves a busy store to its writers, whose requests it would
+	// repeat: for a minute after a visit has found a listed record already projected, the pause is
+	// about ten seconds. What a crash or an outage has left on an idle key then waits for up to 12 s,
+	// and for another pause after each listing that omits the key. Set Every to prevent that.
+	//
+	// The pause stays a second for logs, with Share, and after a listing that has failed. It also does
+	// for a single sweeper that makes all projections, unless its listing lags by eight seconds or more.
 	Every schedule.Schedule
 	// Concurrency bounds the number of visits at the same time, unless Isolate is set. Default 8.
 	Concurrency int
@@ -90,7 +98,7 @@ type Sweeper[K, ID comparable] struct {
 
 	// NewSweeper binds these functions to the pipeline and the store, so that a Sweeper needs no type parameters for
 	// those two.
-	visit          func(context.Context, K, *wiring) (Projection[ID], error)
+	visit          func(context.Context, K, *wiring) (Projection[ID], recordState, error)
 	list           func(context.Context) iter.Seq2[K, error]
 	lag            func(context.Context) (backends.Lag, error) // nil if the store does not support parking
 	shouldRetryNow func(ctx context.Context, key K, views []string, stalls []backends.Mark) (bool, error)

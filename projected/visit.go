@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/pipeline/rowpause"
 	"github.com/goferry/goferry/internal/pipeline/undecoded"
 )
 
 // visit does the work of a sweeper's visit to key. It waits for any earlier [Provided.Call] or visit for the key in
 // this process (see [tickets]), reads the record, projects it once, and counts a failure towards parking. It does not
 // recover from panics: the sweeper does.
-func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *wiring) (Projection[ID], error) {
+func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *wiring) (Projection[ID], recordState, error) {
 	// Without tickets nobody can preempt the visit, so it saves the two contexts.
 	if b.w.tickets != nil {
 		preempted, preempt := context.WithCancel(ctx)
@@ -21,7 +22,7 @@ func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *w
 		earlier, releaseTicket := b.w.tickets.take(ctx, b.storeKey(key), preempt)
 		defer releaseTicket()
 		if !waitForTickets(ctx, earlier) {
-			return nil, ErrBehind
+			return nil, recordUnknown, ErrBehind
 		}
 
 		values := sweepValuesOf(ctx)
@@ -32,17 +33,32 @@ func (b *bound[R, E, K, I, ID, S, O]) visit(ctx context.Context, key K, wired *w
 	var record S
 	if err := b.readConfirmed(ctx, key, nil, &record); err != nil {
 		b.stallIfUndecodable(ctx, key, wired, err)
-		return nil, err
+		return nil, recordUnknown, err
+	}
+
+	found := recordUnknown
+	log, isLog := any(&record).(checkpointed)
+	if !isLog {
+		found = b.stateOf(&record)
+		ctx = rowpause.Ignore(ctx)
 	}
 
 	pending, err := b.project(ctx, key, &record)
 
 	// If the pipeline had nothing to do for a log, the sweeper may have been given the PendingKeys of a view that the
 	// pipeline does not project.
-	if log, isLog := any(&record).(checkpointed); isLog && !b.w.Pending(record) {
-		return nil, wired.check(log)
+	if isLog && !b.w.Pending(record) {
+		return nil, found, wired.check(log)
 	}
-	return pending, b.countFailure(ctx, key, &record, pending, err)
+	return pending, found, b.countFailure(ctx, key, &record, pending, err)
+}
+
+// stateOf returns what a visit has found in a record that is no log.
+func (b *bound[R, E, K, I, ID, S, O]) stateOf(record *S) recordState {
+	if b.w.Pending(*record) {
+		return recordPending
+	}
+	return recordProjected
 }
 
 // checkpointWriter is the part of a log store that writes checkpoints.
