@@ -107,14 +107,13 @@ func projectRows[R any, K comparable, S any, ID comparable, Row any](
 		paused := pauses.Paused(env, ctx, key, ids)
 		ids, rows = withoutPaused(ids, rows, paused)
 
-		failed, err := putAll(ctx, key, ids, rows, size, func(rows []Row) []error { return put(env, ctx, key, rows) })
-		if err != nil {
-			return nil, err
+		pending, err := putAll(ctx, key, ids, rows, size, func(rows []Row) []error { return put(env, ctx, key, rows) })
+		if err == nil {
+			pauses.Sent(env, key, ids, pending)
+			pending = rowpause.Join(pending, paused)
 		}
-		pauses.Sent(env, key, ids, failed)
-
-		if pending := rowpause.Join(failed, paused); len(pending) > 0 {
-			return pending, nil
+		if err != nil || len(pending) > 0 {
+			return pending, err
 		}
 
 		if err := ctx.Err(); err != nil {
