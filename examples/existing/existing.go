@@ -73,6 +73,7 @@ func wallet() goferry.Definition[int64, int64, Posted] {
 		func(_ int64, e Posted) int64 { return e.Balance })
 }
 
+// writeBalance is a view that sets the application's column. One that added each amount would count the opening balance twice.
 func writeBalance(ctx context.Context, tx *sqlite.Tx, entries []goferry.Entry[Posted]) error {
 	for _, entry := range entries {
 		for _, e := range entry.Events {
@@ -84,6 +85,14 @@ func writeBalance(ctx context.Context, tx *sqlite.Tx, entries []goferry.Entry[Po
 	return nil
 }
 
+// importBalances is the third of the steps that move balances to a service:
+//
+//  1. Stop the code that changes balances.
+//  2. Freeze them with CREATE TABLE opening_balance AS SELECT name, balance FROM account. A repeated import must send the same
+//     commands, or it gets goferry.ErrMismatch.
+//  3. Call this function until it succeeds. It is safe to repeat, also after a crash.
+//  4. From now on, send all changes through Submit. A command before the import would be decided on a balance of zero, and its
+//     rejection would be permanent.
 func importBalances(ctx context.Context, app *sql.DB, wallets *goferry.Service[int64, int64, Posted]) error {
 	rows, err := app.QueryContext(ctx, "SELECT name, balance FROM opening_balance")
 	if err != nil {

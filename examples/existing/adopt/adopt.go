@@ -1,6 +1,7 @@
 // Package adopt moves the bookings of a running application to an outbox, and back: see docs/existing.md#adopting-a-table.
 //
 // This file is the new code, and old.go is what it replaces. switch.go chooses between them while both are deployed.
+// idle.go deals with the accounts that the new code has never written.
 package adopt
 
 import (
@@ -10,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/outbox"
@@ -57,14 +59,15 @@ func book(w Wallet, p Posting) (next Wallet, row Entry, rejection error) {
 
 // Bank books postings. It is safe for concurrent use.
 type Bank struct {
-	pool  *pgxpool.Pool
-	table outbox.Table[Entry]
-	write outbox.Pipeline[Wallet, Posting, Entry]
-	lanes *ferry.Ferry[string, Posting, outbox.Outcome[Entry]]
+	pool   *pgxpool.Pool
+	engine durable.Engine
+	table  outbox.Table[Entry]
+	write  outbox.Pipeline[Wallet, Posting, Entry]
+	lanes  *ferry.Ferry[string, Posting, outbox.Outcome[Entry]]
 }
 
 // Open returns a bank on the tables of schema.sql. config must have SharedKeys or WriteThrough, so that the constraints and
-// the trigger can refuse a posting before it is committed. No row then waits for a sweeper.
+// the triggers can refuse a posting before it is committed. No row then waits for a sweeper. Its Retry is replaced.
 func Open(ctx context.Context, pool *pgxpool.Pool, db *postgres.DB, config outbox.Config) (*Bank, error) {
 	engine, err := postgres.OpenTable[Entry](ctx, db, "accounts", postgres.Table{Name: "entry", Key: "account", ID: "id"})
 	if err != nil {
@@ -72,7 +75,16 @@ func Open(ctx context.Context, pool *pgxpool.Pool, db *postgres.DB, config outbo
 	}
 	table := outbox.OnEngine[Entry](engine)
 
+	config.Retry = retryUntilSwitched // Only a switch without downtime needs it.
 	write := outbox.New(func(p Posting) string { return p.ID }, book, config)
+	write = startingFromAccounts(write, pool)
+
+	lanes := ferry.PerKey(ferry.Config{}, func(p Posting) string { return p.Account }, write.Provide(table).Call)
+	return &Bank{pool: pool, engine: engine, table: table, write: write, lanes: lanes}, nil
+}
+
+// startingFromAccounts gives an account without a stored state the balance that the old code has left.
+func startingFromAccounts[I, Row any](write outbox.Pipeline[Wallet, I, Row], pool *pgxpool.Pool) outbox.Pipeline[Wallet, I, Row] {
 	write = outbox.StartFrom(write, func(ctx context.Context, account string) (w Wallet, err error) {
 		err = pool.QueryRow(ctx, "SELECT balance FROM account WHERE id = $1", account).Scan(&w.Balance)
 		if errors.Is(err, pgx.ErrNoRows) {
@@ -80,9 +92,7 @@ func Open(ctx context.Context, pool *pgxpool.Pool, db *postgres.DB, config outbo
 		}
 		return w, err
 	})
-
-	lanes := ferry.PerKey(ferry.Config{}, func(p Posting) string { return p.Account }, write.Provide(table).Call)
-	return &Bank{pool: pool, table: table, write: write, lanes: lanes}, nil
+	return write
 }
 
 // Close waits for the postings that are in flight.

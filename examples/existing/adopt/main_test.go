@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,10 +22,14 @@ import (
 const (
 	accounts = 40
 
-	deleteStates = "DELETE FROM goferry.record WHERE kind = 'accounts';"
-	reset        = "TRUNCATE account, entry;\n" + deleteStates
-
+	states      = "goferry.record WHERE kind = 'accounts'"
 	lockTimeout = "55P03"
+)
+
+// These blocks run as the manual prints them.
+var (
+	deleteStates = blockUnder("### Leaving")
+	reset        = blockUnder("### Resetting a test database")
 )
 
 var configs = map[string]outbox.Config{
@@ -59,7 +64,7 @@ type database struct {
 }
 
 func newDatabase(t *testing.T, scripts ...string) database {
-	name := fmt.Sprint("bank_", databases.Add(1))
+	name := fmt.Sprintf("bank_%d_test", databases.Add(1))
 	assert.Value(connect(t, server.ConnString("postgres")).Exec(t.Context(), "CREATE DATABASE "+name))
 
 	address := server.ConnString(name) + " pool_max_conns=4"
@@ -83,6 +88,17 @@ func connect(t *testing.T, address string) *pgxpool.Pool {
 
 func readFile(name string) string { return string(assert.Value(os.ReadFile(name))) }
 
+// blockUnder returns the manual's first block of SQL after heading.
+func blockUnder(heading string) string {
+	_, section, _ := strings.Cut(readFile("../../../docs/existing.md"), heading+"\n")
+	_, rest, _ := strings.Cut(section, "```sql\n")
+	block, _, found := strings.Cut(rest, "```")
+	if !found {
+		panic("the manual has no SQL under " + heading)
+	}
+	return block
+}
+
 // open returns a bank with a pool of its own, as another process has.
 func (d database) open(config string) *Bank {
 	pool := connect(d.t, d.address)
@@ -99,6 +115,12 @@ func (d database) open(config string) *Bank {
 func (d database) run(sql string, args ...any) {
 	d.t.Helper()
 	assert.Must(d.t, assert.Err(d.admin.Exec(d.t.Context(), sql, args...)))
+}
+
+// runScriptWith runs a script together with one more statement in its transaction.
+func (d database) runScriptWith(name, statement string) {
+	d.t.Helper()
+	d.run(strings.Replace(readFile(name), "COMMIT;", statement+"; COMMIT;", 1))
 }
 
 // runScript repeats a script until it gets its lock.

@@ -20,7 +20,7 @@ func (b *Bank) BookWithSQL(ctx context.Context, p Posting) (balance int64, err e
 	return balance, err
 }
 
-// bookInTx changes a balance only together with the insert of an entry. That is why a constraint on entry can stop it.
+// bookInTx changes a balance only together with the insert of an entry. That is why a trigger on entry can stop it.
 func bookInTx(ctx context.Context, tx pgx.Tx, p Posting) (balance int64, err error) {
 	err = tx.QueryRow(ctx, "SELECT balance FROM account WHERE id = $1 FOR NO KEY UPDATE", p.Account).Scan(&balance)
 	if errors.Is(err, pgx.ErrNoRows) {
