@@ -45,7 +45,7 @@ func newDatabase(t *testing.T, encoding string) database {
 func (d database) shell(line string) error {
 	cmd := exec.CommandContext(d.t.Context(), "sh", "-c", line)
 	cmd.Dir = d.dir
-	cmd.Env = append(os.Environ(), "DATABASE_URL="+d.address, "PATH="+server.Programs()+":"+os.Getenv("PATH"))
+	cmd.Env = append(os.Environ(), "DATABASE_URL="+d.address, "URL_TO_OVERWRITE="+d.address, "PATH="+server.Programs()+":"+os.Getenv("PATH"))
 
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", line, err, output)
