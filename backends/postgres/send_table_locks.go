@@ -29,7 +29,10 @@ func (d *DB) sendWithin(ctx context.Context, conn *pgx.Conn, lockTimeout time.Du
 		if err := send(ctx, conn, unsent...); err != nil {
 			return err
 		}
-		unsent = nil
+
+		// Preparing keeps its locks until the transaction ends, so body runs in another. Otherwise a LOCK TABLE would come
+		// after the weaker locks of the statements that follow it, and two such transactions would deadlock.
+		unsent = slices.Insert(unsent, 0, statement{sql: "ROLLBACK"})
 	}
 
 	err := send(ctx, conn, slices.Concat(unsent, body, []statement{{sql: end}})...)
