@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // wantSchema checks that a DB can be opened, and can write.
@@ -100,6 +101,24 @@ func TestMigrationsByHand(t *testing.T) {
 	}
 	run(t, pool, "BEGIN;"+statements+"COMMIT")
 	wantSchema(t, pool, postgres.Config{Schema: schema})
+}
+
+// The server stops the timer of a running transaction when the setting becomes zero.
+func TestMigrateLiftsTheTransactionTimeout(t *testing.T) {
+	t.Parallel()
+	skipBeforeVersion(t, 17)
+	pool := newPool(t, server.ConnString("postgres")+" pool_max_conns=1 transaction_timeout=1h", nil)
+	config := newSchema(t)
+
+	files := fstest.MapFS{"1.sql": {}, "2.sql": {}, "3.sql": {}}
+	files["4.sql"] = &fstest.MapFile{Data: []byte("CREATE TABLE seen AS SELECT current_setting('transaction_timeout') AS setting")}
+	assert.Must(t, postgres.MigrateFiles(t.Context(), pool, config.Schema, files))
+
+	var during, afterwards string
+	both := fmt.Sprintf("SELECT setting, current_setting('transaction_timeout') FROM %q.seen", config.Schema)
+	assert.Must(t, pool.QueryRow(t.Context(), both).Scan(&during, &afterwards))
+	assert.Equal(t, during, "0")
+	assert.Equal(t, afterwards, "1h")
 }
 
 // Later files are applied once, and all of them or none.

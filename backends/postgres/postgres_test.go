@@ -105,6 +105,18 @@ func newPool(t *testing.T, connString string, set func(*pgxpool.Config)) *pgxpoo
 	return pool
 }
 
+// skipBeforeVersion skips t on a server whose major version is lower.
+func skipBeforeVersion(t *testing.T, major int) {
+	t.Helper()
+	var got int
+	if err := admin.QueryRow(t.Context(), "SELECT current_setting('server_version_num')::int / 10000").Scan(&got); err != nil {
+		t.Fatal(err)
+	}
+	if got < major {
+		t.Skipf("needs PostgreSQL %d", major)
+	}
+}
+
 var schemas atomic.Int64
 
 // newSchema makes a schema for one test.
