@@ -115,6 +115,34 @@ func TestTableWarnsOfRefusalsOnceAMinute(t *testing.T) {
 	})
 }
 
+func TestTableDoesNotWarnOfARefusedDeletion(t *testing.T) {
+	warnings := withRefusalWarnings(t)
+	const refunds = "CREATE TABLE SCHEMA.refund (sku text, id text, FOREIGN KEY (sku, id) REFERENCES SCHEMA.movement);"
+	tests := []struct{ name, ddl, key string }{
+		{"foreign key", refunds + "INSERT INTO SCHEMA.refund VALUES ('k', 'a')", "k"},
+		{"trigger", onSecretNotes("RAISE 'no'") + "CREATE TRIGGER keep BEFORE DELETE ON SCHEMA.movement EXECUTE FUNCTION SCHEMA.react()", "k"},
+		{"long key", "", "too long"},
+	}
+
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			s := newStockTable(t, plainMovements+"ALTER TABLE SCHEMA.movement ALTER sku TYPE varchar(3)", nil)
+			s.book(sharedKeys, "k", "a")
+			s.run(test.ddl)
+
+			fence := assert.Value(s.engine.Read(t.Context(), "k")).Fence
+			assert.Equal(t, failure.IsNotWritten(s.engine.Delete(t.Context(), test.key, fence)), true)
+			warnings.want(t, 0)
+
+			// The deletion has not used up the minute's warning.
+			bad := movementOf("b")
+			bad.Warehouse = 9
+			assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(sharedKeys, "k", bad))), true)
+			warnings.want(t, 1, "sqlstate=23503")
+		})
+	}
+}
+
 // A refused round takes a read, a write and a rollback, and the constraint is then looked up. The count omits the
 // two round trips in which pgx then replaces its cached statements.
 func TestTableIsSentARoundsOnlyWriteOnce(t *testing.T) {
