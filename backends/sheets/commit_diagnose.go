@@ -3,6 +3,7 @@ package sheets
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,9 +12,6 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
-
-// maxCells is how many cells a spreadsheet may have, blank ones included.
-const maxCells = 10_000_000
 
 // blame looks for what makes the service refuse a batch, if it is something that stops other
 // batches too. It returns err if it finds nothing. A protected table is not blamed: it stops only
@@ -45,7 +43,12 @@ func (q *Queue) blame(ctx context.Context, d draft, err error) error {
 			return &Error{Code: CodeSheetProtected, Sheet: tab.Title, Detail: "a range of the sheet is protected"}
 		}
 	}
-	if obstacle := obstacleOf(view, d.batch); obstacle != nil {
+
+	cellLimit := grid.CellLimit(view.Cells())
+	if requestNamed && !failure.AddsCells {
+		cellLimit = grid.MaxCells // The refusal is not about room, so it is no sign of the lower limit.
+	}
+	if obstacle := obstacleOf(view, d.batch, cellLimit); obstacle != nil {
 		return obstacle
 	}
 
@@ -97,8 +100,8 @@ func editsHeader(r *sheetsv4.Request) bool {
 	return r.UpdateCells != nil && r.UpdateCells.Start.RowIndex == 0
 }
 
-// obstacleOf returns why no spreadsheet with the sheets of view can take the requests, or nil.
-func obstacleOf(view *grid.View, requests []*sheetsv4.Request) *Error {
+// obstacleOf returns why no spreadsheet with the sheets of view and this limit of cells can take the requests, or nil.
+func obstacleOf(view *grid.View, requests []*sheetsv4.Request, cellLimit int) *Error {
 	cells, byID := int64(0), map[int64]*grid.Tab{}
 	for _, tab := range view.Tabs {
 		cells += int64(tab.Rows) * int64(tab.Cols)
@@ -122,8 +125,9 @@ func obstacleOf(view *grid.View, requests []*sheetsv4.Request) *Error {
 			cells += (span.EndIndex - span.StartIndex) * int64(across[span.Dimension])
 		}
 	}
-	if cells > maxCells {
-		return &Error{Code: CodeTooLarge, Detail: "the spreadsheet is full: it may have 10,000,000 cells, and blank ones count; remove sheets, rows or columns"}
+	if cells > int64(cellLimit) {
+		const full = "the spreadsheet is full: it may have %d,000,000 cells, and blank ones count; remove sheets, rows or columns"
+		return &Error{Code: CodeTooLarge, Detail: fmt.Sprintf(full, cellLimit/1_000_000)}
 	}
 	return nil
 }

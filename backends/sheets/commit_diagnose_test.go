@@ -38,6 +38,10 @@ func TestL149ARefusalNamesItsCause(t *testing.T) {
 		"The value 'SECRET' is not allowed.":  "The value",
 		"The value secret is not allowed.":    "The value * is not allowed",
 		"Invalid input: c2VjcmV0 (TYPE_TEXT)": "Invalid input",
+
+		"GridCoordinate.rowIndex[5] is after last row in grid[4]": "GridCoordinate.rowIndex[5] is after last row in grid[4]",
+		"The value at[SECRET] is not allowed.":                    "The value at",
+		"The value [5550100] is not allowed.":                     "The value",
 	} {
 		inLive(t, func(l live) {
 			q := l.open(l.id, sheets.Config{Tables: []sheets.Table{users}})

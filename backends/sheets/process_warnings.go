@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 // warningChores returns the chores that log what needs an operator before, or without, any call of Run failing.
@@ -22,10 +24,11 @@ func (q *Queue) warnIfFilling(ctx context.Context) error {
 		return errorOf(err)
 	}
 
-	if cells >= maxCells/2 {
+	limit := grid.CellLimit(cells)
+	if cells >= limit/2 {
 		slog.WarnContext(ctx, "sheets: the spreadsheet is filling up, and writes stop when it is full; "+
 			"remove old rows, or let Config.Cleanup keep fewer tasks",
-			"spreadsheet", q.id, "percent", cells/(maxCells/100))
+			"spreadsheet", q.id, "percent", cells/(limit/100))
 	}
 	return nil
 }

@@ -44,10 +44,10 @@ type QueueStatus struct {
 	Quarantined int
 	// Waiting counts the transactions that have not ended.
 	Waiting int
-	// Cells is how many of the spreadsheet's 10,000,000 cells are in use, blank ones included. It may
-	// be a minute old.
+	// Cells is how many of the spreadsheet's cells are in use, blank ones included. It may be a minute old.
 	Cells int
-	// Warning says what to do once half of the cells are in use. Until then it is empty.
+	// Warning says what to do once half of the cells are in use. Until then it is empty. No read tells whether a file
+	// may have 20,000,000 cells or the earlier limit of 10,000,000, so that is assumed until the file has more.
 	Warning string
 }
 
@@ -90,9 +90,10 @@ func (q *Queue) ReadTaskQueueStatus(ctx context.Context) (QueueStatus, error) {
 	if s.Cells, err = q.size.cells(ctx, q.client); err != nil {
 		return QueueStatus{}, errorOf(err)
 	}
-	if s.Cells >= maxCells/2 {
+	limit := grid.CellLimit(s.Cells)
+	if s.Cells >= limit/2 {
 		s.Warning = fmt.Sprintf("the spreadsheet is %d%% full, and writes stop at 100%%; clean up (Config.Cleanup, sheetsq cleanup), "+
-			"shorten the retention, or delete unused rows and columns", s.Cells/(maxCells/100))
+			"shorten the retention, or delete unused rows and columns", s.Cells/(limit/100))
 	}
 	return s, nil
 }

@@ -77,11 +77,8 @@ func (f Finding) String() string {
 	return text
 }
 
-// How much may be in use before it is a finding.
-const (
-	manyCells = maxCells / 5 * 4
-	manyRows  = 50_000 // Of the queue.
-)
+// manyRows is how many rows the queue may have before that is a finding.
+const manyRows = 50_000
 
 // Examine looks for damage by users or other programs. It checks the fence, headers, keys, queue
 // rows, table sheets, protections, sizes near the service's limits, and manual edits that a sync
@@ -330,7 +327,9 @@ func (e *examination) rows(ctx context.Context) error {
 }
 
 func (e *examination) sizes() {
-	if cells := e.tabs.Cells(); cells > manyCells {
-		e.find("", 0, fmt.Sprintf("%d of %d cells are in use, blank ones included", cells, maxCells), "delete blank rows and columns, or call Cleanup")
+	cells := e.tabs.Cells()
+	limit := grid.CellLimit(cells)
+	if cells > limit/5*4 {
+		e.find("", 0, fmt.Sprintf("%d of %d cells are in use, blank ones included", cells, limit), "delete blank rows and columns, or call Cleanup")
 	}
 }

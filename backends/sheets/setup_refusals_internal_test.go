@@ -162,7 +162,7 @@ func TestObstacles(t *testing.T) {
 	}
 	for _, tt := range tests {
 		got := ""
-		if err := obstacleOf(view, tt.requests); err != nil {
+		if err := obstacleOf(view, tt.requests, grid.CellLimit(view.Cells())); err != nil {
 			got = err.Error()
 		}
 		if got != tt.want {

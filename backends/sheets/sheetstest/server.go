@@ -27,7 +27,8 @@ type Options struct {
 		Errorf(format string, args ...any)
 	}
 
-	// MaxCells limits the cells of one spreadsheet, blank ones included. Default 10,000,000.
+	// MaxCells limits the cells of one spreadsheet, blank ones included. Default 10,000,000, which is
+	// the service's earlier limit. Set 20,000,000 for today's.
 	MaxCells int64
 
 	// Quota allows 60 reads and 60 writes per minute, in virtual time under synctest. Further calls

@@ -25,6 +25,9 @@ import (
 //   - A type that marshals itself counts as what its JSON is. A list, a map or a struct becomes JSON text.
 //   - Nil and the zero time leave the cell blank.
 //
+// So a decimal type that marshals as a string becomes text, which SUM ignores. Store money as whole cents or as a
+// json.Number. In package tables, use cents, because a json.Number is text there too.
+//
 // These columns never make a row fail. If it would not fit a task with them, its text cells stay blank, and then the
 // others too. All stay blank if the stored row is not the JSON of the layout's type.
 type Layout struct {

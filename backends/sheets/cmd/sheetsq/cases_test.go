@@ -9,9 +9,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	sheetsv4 "google.golang.org/api/sheets/v4"
+
 	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/tables"
 	"github.com/goferry/goferry/internal/assert"
@@ -160,6 +164,42 @@ func TestInvalidFileQueuesNothing(t *testing.T) {
 		s.wantImport(1, "the file does not fit", "id\n"+strings.Repeat("k\n", 400_000))
 		assert.Equal(s.t, s.Stats()[sheetstest.OpBatchUpdate].Calls, 0)
 	})
+}
+
+// A new row takes 28 cells. No read tells whether a spreadsheet of up to 10,000,000 cells may have more.
+func TestImportFitsEitherLimit(t *testing.T) {
+	t.Parallel()
+	const older, newer = 10_000_000, 20_000_000
+	tests := []struct {
+		limit, cells, status int
+		want                 string
+	}{
+		{older, older - 56, 0, "2 rows written"},
+		{older, older - 55, 1, "known to hold 10000000 cells"},
+		{newer, older, 1, "known to hold 10000000 cells"},
+		{newer, older + 1, 0, "2 rows written"},
+		{newer, newer - 56, 0, "2 rows written"},
+		{newer, newer - 55, 1, "known to hold 20000000 cells"},
+	}
+
+	for _, tt := range tests {
+		synctest.Test(t, func(t *testing.T) {
+			server := sheetstest.New(sheetstest.Options{TB: t, MaxCells: int64(tt.limit)})
+			s := shop{fake{server, server.Create("Shop")}, t}
+			s.want(0, "initialised", "init", "-table", "Items", "-columns", "id,price,sold,note")
+
+			missing := tt.cells
+			for _, tab := range s.Tabs(s.id) {
+				missing -= int(tab.GridProperties.RowCount * tab.GridProperties.ColumnCount)
+			}
+			wide := missing/1000 - 1
+			fill := []*sheetsv4.Request{grid.AddTab(7, "Filler", wide, 1000, false), grid.AddTab(8, "Rest", missing-wide*1000, 1, false)}
+			service := assert.Value(server.Service(t.Context()))
+			assert.Value(service.Spreadsheets.BatchUpdate(s.id, &sheetsv4.BatchUpdateSpreadsheetRequest{Requests: fill}).Do())
+
+			s.wantImport(tt.status, tt.want, "id,note\na,x\nb,y\n")
+		})
+	}
 }
 
 func TestProbeLeavesNoTrace(t *testing.T) {

@@ -14,12 +14,12 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/csvfile"
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 const (
-	maxCells   = 10_000_000 // of a spreadsheet
-	taskCells  = 19         // of a row of the queue
-	batchBytes = 1_700_000  // of one write
+	taskCells  = 19        // of a row of the queue
+	batchBytes = 1_700_000 // of one write
 )
 
 // plan is the transactions that bring a table in line with a file, all of them validated.
@@ -53,14 +53,16 @@ type planner struct {
 	run    string
 	stored map[string]sheets.Row // by key
 	lines  map[string]int        // where the file has each key
-	free   int                   // cells that the spreadsheet has left
+	limit  int                   // cells that the spreadsheet is sure to hold
+	free   int                   // those of them that are left
 	size   int                   // bytes of the last batch
 }
 
 func newPlan(table sheets.Table, rows []sheets.Row, file *csvfile.File, usedCells int) (_ plan, err error) {
+	limit := grid.CellLimit(usedCells)
 	p := planner{
 		plan: plan{asText: map[string]string{}}, table: table, file: file, run: "import-" + rand.Text()[:8],
-		stored: map[string]sheets.Row{}, lines: map[string]int{}, free: max(0, maxCells-usedCells),
+		stored: map[string]sheets.Row{}, lines: map[string]int{}, limit: limit, free: max(0, limit-usedCells),
 	}
 	for _, row := range rows {
 		key, _ := ecma.String(row[table.Key])
@@ -98,8 +100,8 @@ func (p *planner) checkLength() error {
 }
 
 func (p *planner) full(r csvfile.Record) error {
-	return fmt.Errorf("line %d: the file does not fit: a spreadsheet holds %d cells, and each new row takes %d until cleanup frees %d of them",
-		r.Line, maxCells, p.insertCells(), taskCells)
+	return fmt.Errorf("line %d: the file does not fit: the spreadsheet is only known to hold %d cells, and each new row takes %d until cleanup frees %d of them",
+		r.Line, p.limit, p.insertCells(), taskCells)
 }
 
 func (p *planner) add(r csvfile.Record) error {

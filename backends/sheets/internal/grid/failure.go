@@ -44,6 +44,8 @@ type Failure struct {
 	Request int
 	SheetID int64
 	OnSheet bool
+	// AddsCells says that the named request adds a sheet, rows or columns.
+	AddsCells bool
 	// Err is the error of the context if that had ended, else nil.
 	Err error
 }

@@ -15,8 +15,9 @@ import (
 var (
 	// refusedRequest matches the beginning of a message that names a request of a batch.
 	refusedRequest = regexp.MustCompile(`^Invalid requests\[(\d+)\][.\w]*: *`)
-	// plainWords matches a message up to the first quote, bracket or colon, which may introduce a value.
-	plainWords = regexp.MustCompile(`^(?:[A-Za-z0-9 ,._-]|\b'\b){0,200}`)
+	// plainWords matches a message up to the first quote, bracket or colon, which may introduce a value. It passes
+	// an index, as in rowIndex[5].
+	plainWords = regexp.MustCompile(`^(?:[A-Za-z0-9 ,._-]|\b'\b|\b\[\d+\]){0,200}`)
 	word       = regexp.MustCompile(`[A-Za-z0-9]+`)
 )
 
@@ -29,6 +30,7 @@ func (f *Failure) explain(message string, requests []*sheetsv4.Request) {
 			f.Request = i + 1
 			name = fmt.Sprintf("request %d of %d (%s)", i+1, len(requests), describe(requests[i]))
 			f.SheetID, f.OnSheet = SheetOf(requests[i])
+			f.AddsCells = addsCells(requests[i])
 			requests = requests[i : i+1]
 		}
 	}
@@ -82,6 +84,10 @@ func describe(r *sheetsv4.Request) string {
 
 	text, _ := json.Marshal(r) // It cannot fail: the client has done the same.
 	return word.FindString(string(text))
+}
+
+func addsCells(r *sheetsv4.Request) bool {
+	return r.AddSheet != nil || r.AppendDimension != nil || r.InsertDimension != nil
 }
 
 // SheetOf returns the sheet whose cells, rows or columns a request changes, and false for other requests.
