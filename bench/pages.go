@@ -28,6 +28,7 @@ var historyLengths = map[string]int{"1000 rows": 1000, "100000 rows": 100_000, "
 
 var pages = suite.Section{
 	Name:   "pages",
+	Page:   report.Readme,
 	Rounds: 3,
 	Suites: []suite.Suite{pagesOn(onSQLite), pagesOn(onPostgres), pagesOn(onMongoDB)},
 	Summary: func(t *report.Tables, r suite.Result) {

@@ -187,7 +187,11 @@ func (o settings) measure(ctx context.Context, show io.Writer, section suite.Sec
 	for _, r := range results {
 		section.Summary(&tables, r)
 	}
-	summary := tables.String() + "\n" + origin()
+	measured := origin()
+	if section.Virtual {
+		measured = "Measured " + time.Now().UTC().Format(time.DateOnly) + " in virtual time."
+	}
+	summary := tables.String() + "\n" + measured
 	fmt.Fprintf(show, "### Summary\n\n%s\n\n", summary)
 	if err != nil || !o.write || section.Unpublished {
 		return results, err

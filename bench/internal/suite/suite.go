@@ -30,6 +30,8 @@ type Section struct {
 	Page string
 	// Unpublished sections have no place on the page, and run only when they are named.
 	Unpublished bool
+	// Virtual sections run in virtual time, so the machine does not affect their figures.
+	Virtual bool
 }
 
 // On returns the section with another Page.

@@ -1,0 +1,85 @@
+package quota
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goferry/goferry/bench/internal/load"
+)
+
+// The names of the figures in a sample.
+const (
+	perInput      = "requests per input"
+	percentFailed = "% failed"
+	percentNoRow  = "% without a row yet"
+)
+
+// tally has what the callers got.
+type tally struct {
+	// mu guards all fields below while callers run.
+	mu               sync.Mutex
+	accepted, failed int
+	withRow          []input
+	latencies        []time.Duration // Of all calls.
+}
+
+// submit makes one call, and reports whether its input was accepted.
+func (t *tally) submit(via process, in input) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	began := time.Now()
+	hasRow, err := via.submit(ctx, in)
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.latencies = append(t.latencies, time.Since(began))
+	if err != nil {
+		t.failed++
+		return false
+	}
+
+	t.accepted++
+	if hasRow {
+		t.withRow = append(t.withRow, in)
+	}
+	return true
+}
+
+// sample returns the figures, once all callers have returned. It fails if a row is missing that a caller was told of.
+func (t *tally) sample(remote *store, took time.Duration) (load.Sample, error) {
+	remote.mu.Lock()
+	defer remote.mu.Unlock()
+
+	if t.accepted == 0 {
+		return load.Sample{}, errors.New("no input was accepted")
+	}
+	for _, in := range t.withRow {
+		if _, exists := remote.rows[in]; !exists {
+			return load.Sample{}, fmt.Errorf("input %s of key %s has no row", in.id, in.key)
+		}
+	}
+
+	accepted := float64(t.accepted)
+	counts := map[string]float64{percentFailed: 100 * float64(t.failed) / float64(len(t.latencies))}
+	for kind, n := range remote.requests {
+		counts[kind+" per input"] = float64(n) / accepted
+		counts[perInput] += float64(n) / accepted
+	}
+	if len(remote.rows) > 0 {
+		counts[percentNoRow] = 100 * (1 - float64(len(t.withRow))/accepted)
+	}
+
+	slices.Sort(t.latencies)
+	return load.Sample{
+		PerSecond: accepted / took.Seconds(),
+		P50:       t.latencies[len(t.latencies)/2],
+		P99:       t.latencies[len(t.latencies)*99/100],
+		Errors:    t.failed,
+		Counts:    counts,
+	}, nil
+}
