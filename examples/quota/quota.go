@@ -4,6 +4,10 @@
 // Retries alone do not cope with a quota. Under overload thousands of batches back off, their reads use the
 // quota up, and hardly any commit follows. A limiter in the store's functions makes batches wait instead,
 // while they hold their concurrency slots.
+//
+// Keep those slots few: set MaxInFlight to the limiter's rate times the mean duration of a request, rounded
+// up, plus one. That uses the whole quota. Further batches would only queue at the limiter, also between their
+// read and their commit, where another process can overtake them. Inputs that wait for a slot join a batch instead.
 package quota
 
 import (

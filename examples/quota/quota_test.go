@@ -19,8 +19,14 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// requestsPerSecond is the quota. A batch needs two requests.
-const requestsPerSecond = 200
+const (
+	// requestsPerSecond is the quota. A batch needs two requests.
+	requestsPerSecond = 200
+	latency           = 25 * time.Millisecond
+)
+
+// The limiter admits 194 requests a second, so it keeps 4.85 under way. That is rounded up, and one slot is added.
+var limits = ferry.Config{MaxInFlight: 6}
 
 // metered is a store that answers 429 beyond its quota.
 type metered struct {
@@ -31,7 +37,7 @@ type metered struct {
 
 func (m *metered) charge(op string) error {
 	allowed := m.allowance.Allow()
-	time.Sleep(25 * time.Millisecond)
+	time.Sleep(latency)
 	if allowed {
 		return nil
 	}
@@ -67,7 +73,7 @@ func TestALimitedStoreSurvivesASpike(t *testing.T) {
 		remote := &metered{store: memory.New[int](func(n int) int { return n }), allowance: rate.NewLimiter(requestsPerSecond, 10)}
 		retry := schedule.Exponential(5 * time.Millisecond).Capped(200 * time.Millisecond).And(schedule.Recurs(20))
 		write := fold.New[*backends.Error](func(in input) int { return in.number }, quota.Limited.Read, backends.Step(set), quota.Limited.Commit, retry)
-		lanes := ferry.PerKey(ferry.Config{}, func(in input) int { return in.key }, write.Provide(quota.Limit(remote, requestsPerSecond)).Call)
+		lanes := ferry.PerKey(limits, func(in input) int { return in.key }, write.Provide(quota.Limit(remote, requestsPerSecond)).Call)
 
 		load := traffic.Load{
 			Capacity: requestsPerSecond / 2, Base: 0.6, Spike: 3, SpikeLasts: 20 * time.Second,
