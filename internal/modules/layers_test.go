@@ -35,7 +35,7 @@ var layers = []layer{
 		"contract helpers retries errors"},
 	{"contract", "backends internal/pipeline/undecoded", "errors"},
 
-	{"helpers", "internal/pipeline/ internal/stable/congestion internal/stable/hint internal/stable/lazy internal/stable/rowstore", "retries"},
+	{"helpers", "internal/pipeline/ internal/stable/congestion internal/stable/hint internal/stable/lazy internal/stable/rowstore", "retries errors"},
 	{"retries", "schedule internal/pipeline/blame internal/pipeline/callctx", "errors"},
 	{"errors", "failure internal/pipeline/badinput", ""},
 }
