@@ -68,6 +68,27 @@ func TestAllocationsOfAFullBatch(t *testing.T) {
 	assert.NoError(t, f.Close(ctx))
 }
 
+// A string key costs one allocation for its lane, however many inputs join that.
+func TestAllocationsOfAStringKey(t *testing.T) {
+	for _, size := range []int{1, 64} {
+		forNumber := allocationsOfALane(t, size, 1)
+		forString := allocationsOfALane(t, size, accountName("ann"))
+		if forString > forNumber+1 {
+			t.Errorf("%d inputs: got %v allocations, want at most 1 more than the %v of a number", size, forString, forNumber)
+		}
+	}
+}
+
+// allocationsOfALane returns the allocations of a new lane that gets one batch of this size.
+func allocationsOfALane[K comparable](t *testing.T, size int, key K) float64 {
+	inputs := make([]int, size)
+	config := ferry.Config{MaxBatch: size, Linger: 1 << 62}
+	f := ferry.PerKey(config, func(int) K { return key }, func(context.Context, K, []int) ([]int, error) { return inputs, nil })
+	defer f.Close(t.Context())
+
+	return testing.AllocsPerRun(200, func() { f.SubmitAll(t.Context(), inputs) })
+}
+
 func mallocs() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
