@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/maphash"
+
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 )
 
 // Recent is a bounded deduplication window: the IDs and results of a record's latest inputs. Use it
@@ -124,6 +126,7 @@ func (r Recent[ID, O]) Add(id ID, output O, window int) Recent[ID, O] {
 	if _, ok := r.Find(id); ok {
 		return r
 	}
+	id = unshare.Copy(id)
 
 	var c chains[ID, O]
 	if r.count == 0 {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 )
 
 var _ backends.LogStore[string, int, string, int] = (*LogStore[string, int, string, int])(nil)
@@ -94,8 +95,8 @@ func (s *LogStore[K, S, ID, T]) ReadFor(ctx context.Context, key K, ids []ID) (n
 // read. It returns the log as stored, with its new fence and its checkpoints.
 func (s *LogStore[K, S, ID, T]) Commit(ctx context.Context, key K, read, next backends.Log[S, ID, T]) (none backends.Log[S, ID, T], err error) {
 	entries, err := next.AddedTo(read)
-	if err = cmp.Or(backends.Ended(ctx, "commit", key), refusedFor("commit", key, err)); err != nil {
-		return none, err
+	if err != nil || ctx.Err() != nil { // Passing key as an interface value allocates.
+		return none, cmp.Or(backends.Ended(ctx, "commit", key), refusedFor("commit", key, err))
 	}
 	if key != key {
 		return none, &backends.Error{Op: "commit", Key: key, Class: backends.ErrRefused, Err: errUnfindable}
@@ -127,7 +128,9 @@ func (s *LogStore[K, S, ID, T]) Commit(ctx context.Context, key K, read, next ba
 		held.entries = append(held.entries, at)
 	}
 	held.state, held.fence = next.State, s.next()
-	s.logs[key] = held
+	if read.Fence == 0 {
+		s.logs[unshare.Copy(key)] = held
+	}
 	return next.Stored(held.fence, slices.Clone(held.marks)), nil
 }
 
@@ -175,8 +178,9 @@ func (s *LogStore[K, S, ID, T]) entries(key K, from, to int64) []backends.At[ID,
 // Move advances the checkpoint if the store still holds read, and returns the new checkpoint with
 // its new fence.
 func (s *LogStore[K, S, ID, T]) Move(ctx context.Context, key K, read backends.Mark, move backends.Move) (none backends.Mark, err error) {
-	if err := cmp.Or(backends.Ended(ctx, "move", key), refusedFor("move", key, move.Check(read))); err != nil {
-		return none, err
+	err = move.Check(read)
+	if err != nil || ctx.Err() != nil { // Passing key as an interface value allocates.
+		return none, cmp.Or(backends.Ended(ctx, "move", key), refusedFor("move", key, err))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

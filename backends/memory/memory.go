@@ -10,7 +10,9 @@
 // lock is held during callbacks, so they may use the store, and a panic leaves it unchanged.
 //
 // Values are not copied: callers share the stored slices and maps. Treat them as immutable, and
-// never append in place. Fences come from one counter per store and are never reused.
+// never append in place. That includes the strings inside them, so do not store those of a request whose
+// memory your server reuses. Keys and IDs of a string type are copied. Fences come from one counter per
+// store and are never reused.
 //
 // # Errors
 //
@@ -25,6 +27,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/compare"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 )
 
 var _ backends.ViewStore[string, int] = (*Store[string, int, int])(nil)
@@ -53,7 +56,7 @@ func (s *Store[K, B, V]) Project(ctx context.Context, key K, record backends.Rec
 	view := s.view(record.Body)
 	return s.rewrite(ctx, "project", key, record, func(held backends.Record[B]) {
 		s.put(key, backends.Record[B]{Body: held.Body})
-		s.views[key] = view
+		s.views[unshare.Copy(key)] = view
 	})
 }
 

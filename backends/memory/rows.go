@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/compare"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 )
 
 var _ backends.RowStore[string, int, string, int] = (*RowStore[string, int, string, int])(nil)
@@ -115,11 +116,11 @@ func (s *RowStore[K, B, ID, Row]) insert(key K, ids []ID, added []Row) {
 	view := s.views[key]
 	if view == nil {
 		view = &rows[ID, Row]{byID: map[ID]Row{}}
-		s.views[key] = view
+		s.views[unshare.Copy(key)] = view
 	}
 	for i, id := range ids {
 		if !view.has(id) {
-			view.byID[id] = added[i]
+			view.byID[unshare.Copy(id)] = added[i]
 			view.inOrder = append(view.inOrder, added[i])
 		}
 	}

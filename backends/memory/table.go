@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 )
 
 var errUnfindable = fmt.Errorf("%w: the key is not equal to itself, so no read could find it", backends.ErrInvalid)
@@ -140,6 +141,7 @@ func (t *table[K, B]) rewrite(ctx context.Context, op string, key K, read backen
 // put stores a record with the next fence. All keys share one counter, so that a key that is
 // deleted and created again never gets a fence that it had before.
 func (t *table[K, B]) put(key K, next backends.Record[B]) backends.Record[B] {
+	key = unshare.Copy(key)
 	t.fence++
 	next.Fence = t.fence
 	t.records[key] = next
