@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -151,10 +150,7 @@ func (a *awaiters[K]) unsubscribe(key storeKey[K], signal chan struct{}) {
 	defer a.mu.Unlock()
 
 	a.count.Add(-1)
-	a.signals[key] = slices.DeleteFunc(a.signals[key], func(other chan struct{}) bool { return other == signal })
-	if len(a.signals[key]) == 0 {
-		delete(a.signals, key)
-	}
+	leave(a.signals, key, signal)
 }
 
 // notifyAwaiters signals the callers of [Provided.Await] that wait for key.

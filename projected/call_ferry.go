@@ -5,7 +5,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -63,6 +65,8 @@ func (b *bound[R, E, K, I, ID, S, O]) projectAsFollowUp(
 	earlier []*ticket, releaseTicket func(),
 ) (Projection[ID], error) {
 	inputs = slices.Clone(inputs) // The caller may reuse the slice once Provided.Call has returned.
+	key = unshare.Copy(key)
+	b = b.withCopiedIDs(inputs)
 
 	var pending Projection[ID]
 	cause := ErrGoexit // It is replaced unless the projection ends its goroutine.
@@ -94,4 +98,34 @@ func (b *bound[R, E, K, I, ID, S, O]) projectAsFollowUp(
 		releaseTicket()
 	}
 	return nil, ErrStillProjecting
+}
+
+// withCopiedIDs returns b for a projection that may outlive the callers of inputs. If that reads the record again, it
+// looks up copies of their IDs. If a function of the user panics, the result is b, whose read then reports the panic.
+func (b *bound[R, E, K, I, ID, S, O]) withCopiedIDs(inputs []I) (result *bound[R, E, K, I, ID, S, O]) {
+	fold := &b.w.Fold
+	if fold.ReadFor == nil || !unshare.IsString[ID]() {
+		return b
+	}
+
+	result = b
+	var ignored error
+	defer failure.Recover(&ignored)
+
+	ids := make([]ID, len(inputs))
+	for i, input := range inputs {
+		ids[i] = fold.ID(input)
+		if fold.Refs != nil {
+			ids = append(ids, fold.Refs(input)...)
+		}
+	}
+	unshare.All(ids)
+
+	copied := *b
+	copied.w.Fold.ID = func(I) (unused ID) { return unused }
+	copied.w.Fold.Refs = nil
+	copied.w.Fold.ReadFor = func(env R, ctx context.Context, key K, _ []ID) (S, error) {
+		return fold.ReadFor(env, ctx, key, ids)
+	}
+	return &copied
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -69,6 +70,8 @@ func (r *sweep[K, ID]) wakeLocked(key K) {
 	if r.stopped {
 		return
 	}
+
+	key = unshare.Copy(key) // The visit comes after Wake has returned.
 
 	// Count the key as listed in this round. A listing in progress may have passed the key before the commit made it
 	// pending, and forgetKeysLocked drops the keys that a listing has omitted.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 )
 
 // maxVisitWait is how long a [Provided.Call] waits at most for a sweeper's visit to its key. It equals the time that
@@ -107,9 +109,19 @@ func (t *tickets[K]) release(key storeKey[K], mine *ticket) {
 		close(mine.done)
 	}
 
-	t.queues[key] = slices.DeleteFunc(t.queues[key], func(other *ticket) bool { return other == mine })
-	if len(t.queues[key]) == 0 {
-		delete(t.queues, key)
+	leave(t.queues, key, mine)
+}
+
+// leave removes mine from the queue of key, and removes the queue if that was its last element.
+//
+// The key in the map may be the string of the caller that leaves. If others remain, it is replaced with a copy.
+func leave[K, T comparable](queues map[storeKey[K]][]T, key storeKey[K], mine T) {
+	others := slices.DeleteFunc(queues[key], func(other T) bool { return other == mine })
+	delete(queues, key)
+
+	if len(others) > 0 {
+		key.key = unshare.Copy(key.key)
+		queues[key] = others
 	}
 }
 
