@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -43,6 +44,15 @@ type place struct {
 
 // newPlace also returns the context with which the place is queued. It is its own, because it spans a read and a write.
 func (e engine) newPlace(table *rowTable, read recordRead) (*place, context.Context) {
+	// A caller that cannot wait for its round commits without it. Its server may then reuse the memory of its strings,
+	// before the round has sent them.
+	ids := make([]string, len(read.ids))
+	for i, id := range read.ids {
+		ids[i] = strings.Clone(id)
+	}
+	read.key = strings.Clone(read.key)
+	read.ids = ids
+
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &place{
 		engine: e,

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"errors"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -74,6 +75,13 @@ func newBackoffs(viewTimeout time.Duration) *backoffs {
 
 // viewOf returns the map key that all keys of the same kind and view share.
 func viewOf(key share.Key) share.Key { return share.Key{Kind: key.Kind, View: key.View} }
+
+// copyOf returns key for an assignment to backoffs.keys, which outlives the call. The caller's server may reuse the memory
+// of the original.
+func copyOf(key share.Key) share.Key {
+	key.Key = strings.Clone(key.Key)
+	return key
+}
 
 // freeTimeLocked returns the time since b.start, minus the time in timed-out attempts. The caller holds b.mu.
 func (b *backoffs) freeTimeLocked() time.Duration { return time.Since(b.start) - b.blocked }
@@ -151,7 +159,7 @@ func (b *backoffs) beginKeyBackoffLocked(a attempt, othersWaited bool) {
 	if othersWaited {
 		backoff.until = now.Add(min(now.Sub(backoff.since), maxKeyBackoff))
 	}
-	b.keys[a.key] = backoff
+	b.keys[copyOf(a.key)] = backoff
 }
 
 // succeeded records that the view of key works. If key was hanging, the other keys of the view probably
@@ -181,7 +189,7 @@ func (b *backoffs) requestRetry(key share.Key) {
 	defer b.mu.Unlock()
 
 	if backoff, known := b.keys[key]; known {
-		b.keys[key] = keyBackoff{since: backoff.since, until: time.Now(), requested: true}
+		b.keys[copyOf(key)] = keyBackoff{since: backoff.since, until: time.Now(), requested: true}
 	}
 }
 

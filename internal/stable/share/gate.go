@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -136,7 +137,7 @@ func (g *Gate) Suspect(key Key, took time.Duration) {
 	g.withSuspects(func() {
 		s, known := g.suspects[key]
 		if known || len(g.suspects) < maxSuspects {
-			g.suspects[key] = suspect{took: cmp.Or(took, s.took), lastUsed: time.Now()}
+			g.keepLocked(key, cmp.Or(took, s.took))
 		}
 	})
 }
@@ -175,11 +176,18 @@ func (g *Gate) find(key Key) (s suspect, ok bool) {
 		g.withSuspects(func() {
 			s, ok = g.suspects[key]
 			if ok {
-				g.suspects[key] = suspect{took: s.took, lastUsed: time.Now()}
+				g.keepLocked(key, s.took)
 			}
 		})
 	}
 	return s, ok
+}
+
+// keepLocked adds or renews a suspect. It copies the key, because even a renewal stores that in the map, and the caller's
+// server may reuse its memory.
+func (g *Gate) keepLocked(key Key, took time.Duration) {
+	key.Key = strings.Clone(key.Key)
+	g.suspects[key] = suspect{took: took, lastUsed: time.Now()}
 }
 
 // withSuspects calls f with g.mu held, so f may use g.suspects. It purges the idle suspects first, if that is due,
