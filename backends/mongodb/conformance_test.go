@@ -36,6 +36,9 @@ func conformance(t *testing.T, c *mongotest.Cluster) {
 		"outbox": func(t *testing.T, h *handle) {
 			outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
 		},
+		"reused strings": func(t *testing.T, h *handle) {
+			outboxtest.ReusedStrings(t, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
+		},
 		"long ID": func(t *testing.T, h *handle) { outboxtest.RejectsID(t, h.Kind("test"), strings.Repeat("x", 5000)) },
 		"longest ID": func(t *testing.T, h *handle) {
 			outboxtest.LimitsIDs(t, h.Kind("test"), strings.Repeat("x", 4096), strings.Repeat("x", 4097))

@@ -14,6 +14,12 @@ func TestOutbox(t *testing.T) {
 	outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](engine))
 }
 
+func TestOutboxWithReusedStrings(t *testing.T) {
+	t.Parallel()
+	engine := open(t, common.Endpoints()...).Kind("test")
+	outboxtest.ReusedStrings(t, outbox.OnEngine[outboxtest.Receipt](engine))
+}
+
 // A slash is escaped to three bytes, so the name of a row reaches half of a request at 256 KiB.
 func TestOutboxRejectsIDsThatNoRowCanHave(t *testing.T) {
 	t.Parallel()

@@ -18,6 +18,9 @@ func TestEngineContract(t *testing.T) {
 		"outbox": func(t *testing.T, b book) {
 			outboxtest.Simulate(t, 1, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
 		},
+		"reused strings": func(t *testing.T, b book) {
+			outboxtest.ReusedStrings(t, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
+		},
 		"write through": func(t *testing.T, b book) { outboxtest.SimulateMixed(t, 1, b.engine(t)) },
 		"compared": func(t *testing.T, b book) {
 			storetest.Compared(t, viewStore(b.engine(t)), rowStore(newBook(t, sheetstest.Options{}).engine(t)))
