@@ -28,10 +28,14 @@ func (q *Queue) EnqueueTasks(ctx context.Context, txs []Transaction, opts Enqueu
 	if len(txs) == 0 {
 		return nil, nil
 	}
+	copies := make([]Transaction, len(txs))
+	for i, tx := range txs {
+		copies[i] = tx.copied()
+	}
 	within, cancel := patient(ctx)
 	defer cancel()
 	c := &caller{Queue: q}
-	outs, err := enqueue.Provide(c).Call(within, q.id, [][]Transaction{txs})
+	outs, err := enqueue.Provide(c).Call(within, q.id, [][]Transaction{copies})
 	c.leave()
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package sheets
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/goferry/goferry/schedule"
@@ -45,7 +46,7 @@ func (q *Queue) Lookup(ctx context.Context, transactionID string) (Receipt, erro
 	if err != nil {
 		return Receipt{}, err
 	}
-	r := Receipt{TransactionID: transactionID, queue: q}
+	r := Receipt{TransactionID: strings.Clone(transactionID), queue: q} // Wait may outlive the request.
 	if facts := st.index.transaction(transactionID); len(facts) > 0 {
 		r.Sequence, r.Verdict = facts[0].sequence, verdictOf(facts)
 	}

@@ -29,7 +29,7 @@ func (q *Queue) Submit(ctx context.Context, tx Transaction) (Outcome, error) {
 		return Outcome{}, err
 	}
 	defer q.upkeep.submitting()()
-	out, err := q.lanes.Submit(ctx, tx)
+	out, err := q.lanes.Submit(ctx, tx.copied())
 	if err != nil {
 		return Outcome{}, err
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf16"
@@ -64,6 +65,22 @@ type Transaction struct {
 }
 
 func (t Transaction) id() string { return t.ID }
+
+// copied returns t with strings of its own. The queue remembers its rows and IDs long after the call, and servers such as
+// Fiber reuse the memory of a request's strings.
+func (t Transaction) copied() Transaction {
+	t.ID = strings.Clone(t.ID)
+	t.DependsOn = strings.Clone(t.DependsOn)
+	t.Tasks = slices.Clone(t.Tasks)
+
+	for i := range t.Tasks {
+		task := &t.Tasks[i]
+		for _, text := range []*string{&task.ID, (*string)(&task.Operation), &task.Sheet, &task.KeyHeader, &task.KeyValue, &task.Payload} {
+			*text = strings.Clone(*text)
+		}
+	}
+	return t
+}
 
 // Insert returns a task that adds a row. It fails with [CodeConflict] if the key exists. If row
 // cannot be encoded as JSON, the task is rejected when it is enqueued.

@@ -3,6 +3,7 @@ package tables
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -118,7 +119,8 @@ func (c *cache) read(ctx context.Context, key string) (*snapshot, error) {
 	if s := c.fresh(key); s != nil {
 		return s, nil
 	}
-	r := &request{key: key, done: make(chan struct{})}
+	// The snapshot keeps the key, whose memory the caller's server may reuse.
+	r := &request{key: strings.Clone(key), done: make(chan struct{})}
 	defer c.join(r)()
 	for ctx.Err() == nil {
 		select {
