@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 )
 
 // Deleted is the rejection that a deleted key stores when a message, a routed command or a reply reaches it. It is also
@@ -23,6 +24,7 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 	if err := cmp.Or(checkKey("key", key), s.admit(ctx)); err != nil {
 		return err
 	}
+	key = unshare.Copy(key) // The deliveries of the tombstone outlive this call.
 
 	// If the DB has no namespace for facts, those in memory still say whether this build removes keys.
 	operations := s.admin()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 	"github.com/goferry/goferry/internal/stable/listing"
 )
 
@@ -15,6 +16,7 @@ func (s *Service) Keys(ctx context.Context) iter.Seq2[string, error] {
 // ListKeys returns one page of [Service.Keys]: up to limit keys that start with prefix. If the parameter after is not
 // empty, the page has only keys that follow that key.
 func (s *Service) ListKeys(ctx context.Context, prefix, after string, limit int) ([]string, error) {
+	prefix, after = unshare.Pair(prefix, after) // A shared read can outlive this call.
 	keys, err := s.listing().Page(ctx, prefix, after, limit)
 	return keys, operatorError(err)
 }

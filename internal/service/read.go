@@ -8,11 +8,15 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 	"github.com/goferry/goferry/schedule"
 )
 
 // Reads go directly to the store, and use neither the lanes nor the cached states. So they include every command that
 // any process has acknowledged, and do not wait for the key's queued commands.
+//
+// They copy their key and ID, whose memory the caller's server may reuse. A read that a store shares with other keys can
+// outlive a caller that has timed out, and the progress of a rebuild is kept by key.
 
 // EventsOf decodes the events of a row of key, or fails with [ErrTrimmed] if its entry is gone. E is the event type
 // of the definition, or any.
@@ -53,6 +57,7 @@ func (s *Service) Lookup(ctx context.Context, key, id string) (row envelope.Row,
 	if err := checkKey("ID", id); err != nil {
 		return row, false, err
 	}
+	key, id = unshare.Pair(key, id)
 
 	log, err := retryRead(ctx, s.model.Retry, key, func(ctx context.Context) (envelope.Log, error) {
 		return s.Store.ReadFor(ctx, key, []string{id})
@@ -69,6 +74,7 @@ func (s *Service) Lookup(ctx context.Context, key, id string) (row envelope.Row,
 //
 // The state is decoded or rebuilt for this call alone, so the caller may modify it. A rebuilt state is not stored.
 func (s *Service) State(ctx context.Context, key string) (state any, next int64, err error) {
+	key = unshare.Copy(key)
 	loaded, err := retryRead(ctx, s.model.Retry, key, func(ctx context.Context) (stream, error) {
 		return s.load(s.Store, ctx, key, nil)
 	})
@@ -105,6 +111,7 @@ func (s *Service) readPage(
 		return nil, fmt.Errorf("%w: the offset %d is negative or the limit %d is not positive", ErrInvalid, offset, limit)
 	}
 
+	key = unshare.Copy(key)
 	return retryRead(ctx, s.model.Retry, key, func(ctx context.Context) ([]envelope.Row, error) {
 		log, err := envelope.ReadMarks(ctx, s.Store, key)
 		if err != nil {

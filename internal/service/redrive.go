@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 	"github.com/goferry/goferry/internal/stable/admin"
 )
 
@@ -20,6 +21,7 @@ func (s *Service) Retry(ctx context.Context, key, view string) error {
 	if err := cmp.Or(checkKey("key", key), s.checkView(view)); err != nil {
 		return err
 	}
+	key = unshare.Copy(key) // A shared transaction can outlive this call.
 	return operatorError(s.Logs.Retry(ctx, key, view))
 }
 
@@ -31,6 +33,7 @@ func (s *Service) Discard(ctx context.Context, key, view string, offset int64) e
 	if err := cmp.Or(checkKey("key", key), s.checkView(view)); err != nil {
 		return err
 	}
+	key = unshare.Copy(key) // A shared transaction can outlive this call.
 
 	err := s.admin().Discard(ctx, key, view, offset, false)
 	if errors.Is(err, admin.ErrLosesCommands) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/internal/stable/admin"
 	"github.com/goferry/goferry/internal/stable/erase"
@@ -23,6 +24,7 @@ func (s *Service) RejectMessages(ctx context.Context, key string, offset int64, 
 	if err := checkKey("key", key); err != nil {
 		return 0, err
 	}
+	key = unshare.Copy(key) // A shared transaction can outlive this call.
 
 	messages, err := s.admin().Reject(ctx, key, offset, reason)
 	if errors.Is(err, backends.ErrInvalid) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/schedule"
 )
@@ -17,6 +18,7 @@ import (
 // It stops at an entry that a view or a message still needs. A trimmed key cannot be rebuilt, so Trim first makes
 // sure that this build can use the stored state: see [Service.secureState].
 func (s *Service) Trim(ctx context.Context, key string, before int64) (first int64, err error) {
+	key = unshare.Copy(key) // A lane or a shared transaction can outlive this call.
 	first, mayHaveRemoved, err := s.trim(ctx, key, before)
 	if mayHaveRemoved {
 		s.scrub(ctx)
