@@ -16,22 +16,43 @@ func lent(request *reused.Request, tx sheets.Transaction) sheets.Transaction {
 	return tx
 }
 
-func TestTheQueueKeepsCopiesOfKeysAndIDs(t *testing.T) {
+func TestSubmitKeepsCopiesOfKeysAndIDs(t *testing.T) {
 	one(t, func(w world) {
 		q := w.start()
 		var request reused.Request
+		first := assert.Value(q.Submit(w.Context(), lent(&request, insert("first", "1", "Ann"))))
+		request.End()
 
-		submitted := assert.Value(q.Submit(w.Context(), lent(&request, insert("first", "1", "Ann")))).Result
+		repeated := assert.Value(q.Submit(w.Context(), insert("first", "1", "Ann")))
+		assert.Equal(w, repeated.Result.Sequence, first.Result.Sequence)
+		w.wantColumn(0, "first-1")
+	})
+}
+
+func TestEnqueueTasksKeepsCopiesOfKeysAndIDs(t *testing.T) {
+	one(t, func(w world) {
+		q := w.start()
+		var request reused.Request
+		first := w.enqueue(q, lent(&request, insert("first", "1", "Ann")))[0]
 		request.End()
-		enqueued := w.enqueue(q, lent(&request, insert("second", "2", "Bob")))[0]
-		request.End()
-		found := assert.Value(q.Lookup(w.Context(), request.String("second")))
-		request.End()
+
+		repeated := w.enqueue(q, insert("first", "1", "Ann"))[0]
+		assert.Equal(w, repeated.Sequence, first.Sequence)
 		w.processAll(q)
+		w.wantColumn(0, "first-1")
+	})
+}
 
-		repeated := w.enqueue(q, insert("first", "1", "Ann"), insert("second", "2", "Bob"))
-		assert.Equal(w, repeated[0].Sequence, submitted.Sequence)
-		assert.Equal(w, repeated[1].Sequence, enqueued.Sequence)
-		assert.Equal(w, assert.Value(found.Wait(w.Context())).Status, sheets.StatusDone)
+func TestAReceiptKeepsACopyOfItsID(t *testing.T) {
+	one(t, func(w world) {
+		q := w.start()
+		w.enqueue(q, insert("first", "1", "Ann"))
+
+		var request reused.Request
+		receipt := assert.Value(q.Lookup(w.Context(), request.String("first")))
+		request.End()
+
+		w.processAll(q)
+		assert.Equal(w, assert.Value(receipt.Wait(w.Context())).Status, sheets.StatusDone)
 	})
 }
