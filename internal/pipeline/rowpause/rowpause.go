@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/unshare"
 )
 
 const (
@@ -94,6 +95,7 @@ func (m *Memory[R, K, ID]) Sent(env R, key K, ids []ID, failed map[ID]error) {
 	if len(asked) == 0 && !m.Has(key) {
 		return
 	}
+	key = unshare.Copy(key) // The pauses outlive the call.
 	boxedEnv := any(env)
 	store := identityOf(boxedEnv)
 	now := time.Now()
@@ -107,6 +109,7 @@ func (m *Memory[R, K, ID]) Sent(env R, key K, ids []ID, failed map[ID]error) {
 		delete(m.rows, row)
 
 		if asked[id] > 0 && len(m.rows) < MaxRows {
+			row.id = unshare.Copy(id)
 			m.addLocked(row, pause{until: now.Add(asked[id]), cause: failed[id], env: boxedEnv})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/reused"
 )
 
 type pauseError time.Duration
@@ -68,5 +69,17 @@ func TestStoresThatAreNotComparableAreToldApart(t *testing.T) {
 		throttle(&m, first, "k", 1, time.Minute)
 		assert.Equal(t, len(m.Paused(first, t.Context(), "k", []int{1})), 1)
 		assert.Equal(t, len(m.Paused(second, t.Context(), "k", []int{1})), 0)
+	})
+}
+
+func TestAPauseSurvivesTheReuseOfItsStrings(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		var m Memory[int, string, string]
+		var request reused.Request
+		id := request.String("first")
+		m.Sent(0, request.String("ann"), []string{id}, map[string]error{id: pauseError(time.Minute)})
+		request.End()
+
+		assert.Equal(t, len(m.Paused(0, t.Context(), "ann", []string{"first"})), 1)
 	})
 }
