@@ -108,3 +108,28 @@ func TestAFullOutboxOfPausedRowsSendsNone(t *testing.T) {
 		assert.Equal(t, len(table.rows), 11)
 	})
 }
+
+func TestAFullOutboxWaitsForNoPauseOnceItHasRoom(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		table := withThrottledRows()
+		l := newLedger(t, table, outbox.Config{MaxRows: 10})
+		l.mustCall(payments(0, 1)...)
+		time.Sleep(4 * time.Second)
+		l.mustCall(payments(1, 10)...)
+
+		_, err := l.call(payments(10, 11)...)
+		assert.ErrorIs(t, err, fiveSeconds)
+		assert.Equal(t, failure.After(err), time.Second)
+
+		// Only the first row is due, and it makes room for one. Had the call waited for the others, it would have sent them.
+		table.rowFault = nil
+		time.Sleep(time.Second)
+		assert.Equal(t, l.mustCall(payments(10, 11)...)[0].Status, projected.Projected)
+		assert.Equal(t, len(table.rows), 2)
+
+		// Two more fit only after the pause, so the call fails at once.
+		_, err = l.call(payments(11, 13)...)
+		assert.ErrorIs(t, err, outbox.ErrFull)
+		assert.Equal(t, len(table.rows), 2)
+	})
+}

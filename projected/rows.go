@@ -48,9 +48,10 @@ func (e *CountError) Permanent() bool { return true }
 // panics if a function is nil, and names it.
 //
 // If the error of a row is a [failure.RetryAfter], later calls with the same environment leave that
-// row out until its pause has passed, and return it with that error. [Provided.Resume] and the visits
-// of a [Sweeper] send all rows. The function that Rows returns remembers up to 16,384 such rows in
-// memory, so make it once. Further rows, and those of other processes, may be sent early.
+// row out until its pause has passed. They return it with that error, wrapped so that it asks for the
+// rest of the pause. [Provided.Resume] and the visits of a [Sweeper] send all rows. The function that
+// Rows returns remembers up to 16,384 such rows in memory, so make it once. Further rows, and those of
+// other processes, may be sent early.
 func Rows[R any, K comparable, S any, ID comparable, Row any](
 	of func(S) iter.Seq2[ID, Row],
 	missing func(R, context.Context, K, S) ([]ID, error),

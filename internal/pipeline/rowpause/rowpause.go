@@ -53,6 +53,17 @@ type pause struct {
 	env   any // It keeps the addresses in the store's identity from being reused.
 }
 
+// LeftOutError says that a row was not sent. It has the text and the classes of the error that has asked for the pause,
+// but asks only for the rest of that pause.
+type LeftOutError struct {
+	cause     error
+	remaining time.Duration
+}
+
+func (e *LeftOutError) Error() string             { return e.cause.Error() }
+func (e *LeftOutError) Unwrap() error             { return e.cause }
+func (e *LeftOutError) RetryAfter() time.Duration { return e.remaining }
+
 // Has reports whether rows of key may be paused. It allocates nothing, so it can guard the other methods.
 func (m *Memory[R, K, ID]) Has(key K) bool {
 	if !m.inUse.Load() {
@@ -66,8 +77,8 @@ func (m *Memory[R, K, ID]) Has(key K) bool {
 	return m.keys[key]
 }
 
-// Paused returns those of ids that a call must leave out, each with the error that has asked for its pause. It returns
-// none if ctx comes from [Ignore].
+// Paused returns those of ids that a call must leave out, each with a [*LeftOutError]. It returns none if ctx comes from
+// [Ignore].
 func (m *Memory[R, K, ID]) Paused(env R, ctx context.Context, key K, ids []ID) map[ID]error {
 	if !m.Has(key) || ctx.Value(ignoreKey{}) != nil {
 		return nil
@@ -82,7 +93,7 @@ func (m *Memory[R, K, ID]) Paused(env R, ctx context.Context, key K, ids []ID) m
 	for _, id := range ids {
 		p, found := m.rows[rowKey[K, ID]{store, key, id}]
 		if found && now.Before(p.until) {
-			paused[id] = p.cause
+			paused[id] = &LeftOutError{cause: p.cause, remaining: p.until.Sub(now)}
 		}
 	}
 	return paused
