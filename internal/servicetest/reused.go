@@ -16,6 +16,7 @@ import (
 func init() {
 	cases["reused strings"] = reusedStrings
 	cases["reused strings after a cancellation"] = reusedAfterCancellation
+	cases["reused strings of a command"] = reusedInCommand
 	cases["reused key of a follower"] = reusedByFollower
 	cases["reused keys of other methods"] = reusedByOtherMethods
 	cases["reused keys of operators"] = reusedByOperators
@@ -81,6 +82,32 @@ func reusedAfterCancellation(s scene) {
 
 	s.submit(service, "ann", "first", add{N: 1}, nil)
 	s.wantSum(service, "ann", 1)
+}
+
+// A string of the command becomes the key of a message, which is sent after the caller has left.
+func reusedInCommand(s scene) {
+	ctx, leave := context.WithCancel(s.Context())
+	defer leave()
+
+	proceed := make(chan struct{})
+	service := open(s, checkedCounter("counter", func(c add) error {
+		if c.To != "" {
+			leave()
+			<-proceed
+		}
+		return nil
+	}))
+	s.submit(service, "ann", "deposit", add{N: 1}, nil)
+
+	var r reused.Request
+	_, err := service.Submit(ctx, "ann", "first", add{N: 1, To: r.String("bob")})
+	r.End()
+	close(proceed)
+	assert.MustErrorIs(s, err, context.Canceled)
+
+	s.submit(service, "ann", "first", add{N: 1, To: "bob"}, nil)
+	s.settle(service)
+	assert.EqualSlices(s, assert.Value(service.ListKeys(s.Context(), "", "", 10)), []string{"ann", "bob"})
 }
 
 // A stream is written after its handler has returned.

@@ -25,6 +25,25 @@ func TestCopiesOutliveTheRequest(t *testing.T) {
 	assert.EqualSlices(t, all, []account{"dan", "", "eve"})
 }
 
+func TestFieldsOutliveTheRequest(t *testing.T) {
+	t.Parallel()
+	type embedded struct{ Note string }
+	type transfer struct {
+		embedded
+		To    [2]account
+		Cents int
+	}
+	var request reused.Request
+
+	copied := unshare.Fields(transfer{embedded{request.String("rent")}, [2]account{"", account(request.String("bob"))}, 5})
+	text := unshare.Fields(request.String("ann"))
+	request.End()
+
+	assert.Equal[any](t, copied, transfer{embedded{"rent"}, [2]account{"", "bob"}, 5})
+	assert.Equal(t, text, "ann")
+	assert.Equal(t, unshare.Fields(nil), nil)
+}
+
 // It counts the allocations of the whole process, so it is not parallel.
 func TestAllocations(t *testing.T) {
 	type pair struct{ tenant, name string }
