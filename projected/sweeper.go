@@ -47,7 +47,8 @@ type Sweeper[K, ID comparable] struct {
 	// With the zero value, the sweeper leaves a busy store to its writers, whose requests it would
 	// repeat: for a minute after a visit has found a listed record already projected, the pause is
 	// about ten seconds. What a crash or an outage has left on an idle key then waits for up to 12 s,
-	// and for another pause after each listing that omits the key. Set Every to prevent that.
+	// and for another pause after each listing that omits the key and each visit that fails. Set
+	// Every to prevent that.
 	//
 	// The pause stays a second for logs, with Share, and after a listing that has failed. It also does
 	// for a single sweeper that makes all projections, unless its listing lags by eight seconds or more.

@@ -2,6 +2,9 @@
 --
 -- Like adopt.sql and leave.sql, it locks the table. If a long transaction holds that, queries wait for a second, and the script
 -- fails without effect. Run it again. A partitioned table needs PostgreSQL 13 or later.
+--
+-- Partitions get the triggers of their table, but a table with INHERITS does not. If the old code inserts into such a table
+-- directly, create and drop each trigger there too, in the same transactions.
 BEGIN;
 SET LOCAL lock_timeout = '1s';
 

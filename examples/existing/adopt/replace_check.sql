@@ -3,6 +3,8 @@
 --
 -- First deploy the query and the retry schedule of switch.go to every process. A build that looks only for the constraint would
 -- choose the old code, be refused, and try again until its caller gives up.
+--
+-- Unlike the CHECK, the trigger does not apply to a table with INHERITS: see prepare.sql.
 BEGIN;
 SET LOCAL lock_timeout = '1s';
 LOCK TABLE entry;
