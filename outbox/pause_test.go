@@ -52,14 +52,14 @@ func TestL35ACallLeavesOutPausedRows(t *testing.T) {
 			assert.Equal(t, table.rowWrites, 50)
 
 			table.rowFault = nil
-			time.Sleep(time.Duration(fiveSeconds) - 1)
+			time.Sleep(time.Duration(fiveSeconds) - time.Nanosecond)
 			outcomes := l.mustCall(payments(49, 51)...)
 			assert.Equal(t, outcomes[0].Status, projected.Committed)
 			assert.ErrorIs(t, outcomes[0].Err, fiveSeconds)
 			assert.Equal(t, outcomes[1].Status, projected.Projected)
 			assert.Equal(t, table.rowWrites, 51)
 
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 			l.mustCall(payments(51, 52)...)
 			assert.Equal(t, table.rowWrites, 102)
 			assert.Equal(t, len(table.rows), 52)

@@ -30,7 +30,7 @@ func TestL35ACallLeavesOutAPausedRow(t *testing.T) {
 
 		call("paused", "failed")
 		delete(faults, "paused")
-		pass(throttled.after - 1)
+		pass(throttled.after - time.Nanosecond)
 
 		outcomes := call("paused", "new")
 		assert.Equal(t, outcomes[0].Status, projected.Committed)
@@ -44,7 +44,7 @@ func TestL35ACallLeavesOutAPausedRow(t *testing.T) {
 		call("failed")
 		assert.Equal(t, s.counts["clear"], 0)
 
-		pass(1)
+		pass(time.Nanosecond)
 		assert.Equal(t, call("paused")[0].Status, projected.Projected)
 		assert.EqualSlices(t, s.rows["k"], []string{"new", "failed", "paused"})
 		assert.Equal(t, s.records["k"].pending(), false)
