@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270102010422-7da15c55addf
+	github.com/goferry/goferry v0.0.0-20270102060258-dd6c8d1620cd
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270102010422-7da15c55addf
+	github.com/goferry/goferry v0.0.0-20270102060258-dd6c8d1620cd
 	modernc.org/sqlite v1.62.0
 )
 

@@ -4,7 +4,7 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270102010422-7da15c55addf
+	github.com/goferry/goferry v0.0.0-20270102060258-dd6c8d1620cd
 	github.com/goferry/goferry/observe/otelferry v0.0.0-20270101201553-cbba457d10ac
 	go.opentelemetry.io/otel/metric v1.47.0
 )
