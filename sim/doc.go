@@ -1,4 +1,6 @@
-// Package sim tests your store or your step through the failures that a write pipeline must survive:
+// Package sim tests a store or a write pipeline under simulated conflicts, throttling and crashes.
+//
+// Your store and your step must survive these failures:
 //
 //   - A lost write: two writers read the same record, and one must not overwrite the other's commit.
 //   - A throttle: the view rejects a write, and the input stays committed until a retry projects it.

@@ -1,5 +1,5 @@
-// Package otel forwards to [otelferry], whose import path is the instrumentation scope of all metrics
-// and spans.
+// Package otel is deprecated, and forwards to [otelferry]. The import path of that package is the
+// instrumentation scope of all metrics and spans.
 //
 // Deprecated: Use github.com/goferry/goferry/observe/otelferry.
 package otel

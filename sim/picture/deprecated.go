@@ -1,4 +1,4 @@
-// Package picture draws a history as a self-contained HTML page.
+// Package picture is deprecated. It draws a history as a self-contained HTML page.
 //
 // Deprecated: A failing sim.Kit draws its own history, and so does ferrysim -html.
 package picture

@@ -1,4 +1,4 @@
-// Package simstore models the store of a simulation.
+// Package simstore is deprecated. It models the store of a simulation.
 //
 // Deprecated: Use sim.Kit.Play with a store of the package backends/memory.
 package simstore
