@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"log/slog"
@@ -16,16 +17,19 @@ import (
 
 // roundWarnings is the default OnRound of a sweeper, whose calls do not overlap.
 type roundWarnings struct {
+	log            *slog.Logger // See newSweeper.
 	listing, stuck sweeplog.Streak
 }
 
 func (w *roundWarnings) onRound(round projected.Round, err error) {
+	log := cmp.Or(w.log, slog.Default())
+
 	switch {
 	case round.Meanwhile: // No listing has ended.
 	case err == nil:
 		w.listing = sweeplog.Streak{}
 	case w.listing.Fail():
-		slog.Warn("outbox: listing the pending keys keeps failing", w.listing.MarkWarned(), "error", projected.Redact(err.Error()))
+		log.Warn("outbox: listing the pending keys keeps failing", w.listing.MarkWarned(), "error", projected.Redact(err.Error()))
 	}
 
 	// A request that ignores its context never gets to report a failure.
@@ -34,9 +38,9 @@ func (w *roundWarnings) onRound(round projected.Round, err error) {
 		w.stuck = sweeplog.Streak{}
 	case !w.stuck.Fail():
 	case round.Stuck[0].Key == nil: // A listing that has timed out gets more time, so it need not have ignored anything.
-		slog.Warn("outbox: listing the pending keys gets no answer", w.stuck.MarkWarned())
+		log.Warn("outbox: listing the pending keys gets no answer", w.stuck.MarkWarned())
 	default:
-		slog.Warn("outbox: a request of the sweeper ignores its timeout", "key", round.Stuck[0].Key, w.stuck.MarkWarned())
+		log.Warn("outbox: a request of the sweeper ignores its timeout", "key", round.Stuck[0].Key, w.stuck.MarkWarned())
 	}
 }
 
@@ -45,6 +49,7 @@ func (w *roundWarnings) onRound(round projected.Round, err error) {
 // Most failed rows are written by their key's next batch or by another process, of which no visit tells. So that two
 // short throttles do not look like one long failure, it also watches the sweeper's listings and projections.
 type keyWarnings[S, Row any] struct {
+	log   *slog.Logger // See newSweeper.
 	quota sweeplog.Quota
 
 	mu   sync.Mutex
@@ -72,7 +77,7 @@ func (w *keyWarnings[S, Row]) onVisit(key string, left projected.Projection[stri
 	} else {
 		attrs = append(attrs, slog.Int("rows", len(left)), slog.String("causes", sweeplog.Causes(left, projected.Redact)))
 	}
-	slog.LogAttrs(context.Background(), slog.LevelWarn, "outbox: the rows of a key keep failing", attrs...)
+	cmp.Or(w.log, slog.Default()).LogAttrs(context.Background(), slog.LevelWarn, "outbox: the rows of a key keep failing", attrs...)
 }
 
 // countVisit returns the first attributes of a warning, if one is due.

@@ -47,6 +47,11 @@ func (p *pipeline[S, I, Row]) warnOfFullRecord(ctx context.Context, key string, 
 		"key", key, "stored_bytes", storedBytes, "refused_bytes", refusedBytes, "failed_commits", failed)
 }
 
+func warnOfMissingWindow(ctx context.Context, key string) {
+	slog.WarnContext(ctx, "outbox: a key was last written without a Window, so retries of its earlier inputs are applied again; "+
+		"stop any writers that have none", "key", key)
+}
+
 // fallbackLog warns if the request of [Atomic] always fails. No caller notices that, because the five requests take
 // over. A nil fallbackLog does nothing.
 type fallbackLog struct {

@@ -24,10 +24,10 @@ var layers = []layer{
 
 	{"service", ". internal/service/ internal/envelope internal/memengine internal/stable/admin internal/stable/erase internal/stable/listing internal/stable/stuck",
 		"faults projected ferry fold stores contract helpers retries errors"},
-	{"outbox", "outbox/", "projected fold stores contract helpers retries errors"},
+	{"outbox", "outbox/", "projected ferry fold stores contract helpers retries errors"},
 	{"faults", "backends/faults", "projected contract retries"},
 	{"projected", "projected", "fold contract helpers retries errors"},
-	{"ferry", "ferry", "helpers retries errors"},
+	{"ferry", "ferry internal/pipeline/lanedefaults", "helpers retries errors"},
 	{"fold", "fold", "retries errors"},
 
 	{"databases", "backends/sqlite backends/postgres/ backends/mongodb backends/etcd", "modules stores contract helpers retries errors"},

@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/pipeline/lanedefaults"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -56,20 +57,7 @@ type Definition struct {
 // its logger.
 func (d Definition) withDefaults() Definition {
 	d.Logger = cmp.Or(d.Logger, slog.Default()).With("service", d.Name)
-
-	d.Lanes.Observer = ferry.Observers(d.Lanes.Observer, ferry.LogObserver(d.Logger))
-	if d.Lanes.MaxInFlight == 0 {
-		d.Lanes.MaxInFlight = 256 // Stores group the commits of many keys.
-
-		// A batch that has run for StallAfter gives up its concurrency slot, so more than MaxInFlight batches can run
-		// at once. A user who sets MaxInFlight may rely on it to protect the store, so StallAfter gets a default only
-		// if MaxInFlight does too.
-		d.Lanes.StallAfter = cmp.Or(d.Lanes.StallAfter, 250*time.Millisecond)
-	}
-	if d.Lanes.Values == nil {
-		// A batch mixes the requests of many callers, so it gets the context values of none of them.
-		d.Lanes.Values = ferry.NoValues
-	}
+	d.Lanes = lanedefaults.ForBundledStore(d.Lanes, d.Logger)
 
 	if d.Retry.IsZero() {
 		// These are 20 retries in about three seconds.

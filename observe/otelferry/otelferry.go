@@ -8,8 +8,8 @@
 //	lanes := ferry.PerKey(ferry.Config{Observer: observer}, Order.Key, call)
 //	gauges, err := otelferry.Gauges(cfg, lanes.Stats)
 //
-// For a service, [Instrument] sets up all of these. For Prometheus, give the meter provider
-// OpenTelemetry's own exporter: see the example.
+// [Outbox] sets up all of these for an outbox, and [Instrument] for a service. For Prometheus, give the
+// meter provider OpenTelemetry's own exporter: see the example.
 //
 // # Metrics
 //

@@ -1,0 +1,120 @@
+package outbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/pipeline/lanedefaults"
+)
+
+// Options are the settings of [Open]. The zero value has the defaults.
+type Options struct {
+	// Lanes sets the limits of batches and queues. Its Values defaults to [ferry.NoValues], so put a tenant into the key
+	// or the input, and not into the context. Inputs have no weight.
+	//
+	// On a [Store], MaxInFlight defaults to 256 and StallAfter to 250 ms, so that stuck keys do not block others. If you
+	// set MaxInFlight, StallAfter is off unless you set it too. Any other table has the defaults of [ferry.Config], with
+	// which MaxInFlight is a strict bound on the batches that reach it.
+	Lanes ferry.Config
+
+	// Logger gets what [ferry.LogObserver] logs, such as failed batches, and the warnings that [NewSweeper] describes.
+	// Default [slog.Default], which always gets the warnings of the pipeline and of the store.
+	Logger *slog.Logger
+
+	// Instrument attaches telemetry, as otelferry.Outbox does, and may change the sweeper's settings. Open calls it
+	// before anything runs, and fails if it does. [Outbox.Close] calls stop, which may be nil. Default none.
+	Instrument func(Parts) (stop func() error, err error)
+
+	_ struct{}
+}
+
+// Open runs write on table, with lanes that form the batches and a sweeper that writes the rows which a failure has left
+// behind. key returns the key of an input. Open makes no request itself, and leaves nothing running if it fails.
+// Otherwise call [Outbox.Close] before you close the store.
+//
+// An input whose key or ID is empty fails alone, with an error for which failure.IsBadInput is true.
+//
+// Open adds these settings to the [Config] of write. That affects no other user of write or of table.
+//
+//   - On a [Store], it implies SharedKeys and so WriteThrough. The constraints of a table of postgres.OpenTable
+//     therefore refuse an input. On PostgreSQL, CacheBytes defaults to 16 MiB, and a negative value turns the cache off.
+//   - On a result of [Atomic], it implies WriteThrough. There is a cache only if you set CacheBytes.
+//   - Any other table is written in two steps. That includes a wrapper of a Store, and a Store on a wrapper of an engine.
+//
+// # Rules of the cache
+//
+// The cache overwrites a record that was edited with SQL. Correct a state as [Record] describes, which is safe while
+// outboxes are open.
+//
+// TRUNCATE ... RESTART IDENTITY of goferry's tables is a restore: it makes old tokens valid again, so an open outbox can
+// commit a wrong state. In tests, close every outbox first, or follow docs/existing.md#resetting-a-test-database.
+func Open[S, I, Row any](
+	write Pipeline[S, I, Row], table Table[Row], key func(input I) string, options Options,
+) (*Outbox[S, I, Row], error) {
+	if err := errors.Join(checkArguments(write, table, key), options.Lanes.Validate()); err != nil {
+		return nil, fmt.Errorf("outbox: Open: %w", err)
+	}
+
+	log := cmp.Or(options.Logger, slog.Default())
+	config := lanesFor(table, options.Lanes, log)
+
+	table = openedCopy(table)
+	if shortcutsOf(table).cache != nil {
+		write = withOwnCache(write)
+	}
+	provided := write.Provide(table)
+	sweeper := newSweeper(write, table, log)
+
+	// The lanes need the observers of Instrument, whose collector may ask for their statistics at once.
+	var lanes atomic.Pointer[ferry.Ferry[string, I, Outcome[Row]]]
+	uninstrument, err := options.instrument(Parts{
+		Observe: func(observer ferry.Observer) { config.Observer = ferry.Observers(config.Observer, observer) },
+		Stats:   func() ferry.Stats[string] { return statsOf(lanes.Load()) },
+		Lag:     traitsOf(table).lag,
+		Sweeper: sweeper,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("outbox: Open: Instrument: %w", err)
+	}
+	lanes.Store(ferry.PerKey(config, key, refusingEmptyNames(write.Fold.ID, provided.Call)))
+
+	return &Outbox[S, I, Row]{
+		lanes: lanes.Load(),
+		await: provided.Await,
+		state: func(ctx context.Context, key string) (S, error) {
+			record, err := write.Fold.Read(table, ctx, key)
+			return record.State, err
+		},
+		sweeper:      startSweeper(sweeper, cmp.Or(config.CancelGrace, time.Second)),
+		uninstrument: uninstrument,
+	}, nil
+}
+
+func checkArguments[S, I, Row any](write Pipeline[S, I, Row], table Table[Row], key func(I) string) error {
+	store, isStore := table.(*Store[Row])
+
+	switch {
+	case write.Fold.Read == nil:
+		return errors.New("write is the zero value; make it with New")
+	case table == nil:
+		return errors.New("table is nil")
+	case isStore && (store == nil || store.shortcuts == nil):
+		return errors.New("table is not usable; make it with OnEngine or InMemory")
+	case key == nil:
+		return errors.New("key is nil")
+	}
+	return nil
+}
+
+func lanesFor[Row any](table Table[Row], config ferry.Config, log *slog.Logger) ferry.Config {
+	if _, bundled := table.(*Store[Row]); bundled {
+		return lanedefaults.ForBundledStore(config, log)
+	}
+	return lanedefaults.ForAnyStore(config, log)
+}

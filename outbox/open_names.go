@@ -1,0 +1,50 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+)
+
+var (
+	errEmptyKey = fmt.Errorf("outbox: %w: the input's key is empty", backends.ErrInvalid)
+	errEmptyID  = fmt.Errorf("outbox: %w: the input's ID is empty", backends.ErrInvalid)
+)
+
+type batchFunc[I, O any] = func(ctx context.Context, key string, inputs []I) ([]O, error)
+
+// refusingEmptyNames returns call with a check of the key and the IDs. A check in Submit would hide such inputs from
+// the lanes, and so from the log, the metrics and the order of SubmitInOrder.
+func refusingEmptyNames[I, O any](id func(I) string, call batchFunc[I, O]) batchFunc[I, O] {
+	return func(ctx context.Context, key string, inputs []I) ([]O, error) {
+		for i, input := range inputs {
+			if err := checkNames(key, id, input); err != nil {
+				return nil, &inputError{refusedError{err}, i}
+			}
+		}
+		return call(ctx, key, inputs)
+	}
+}
+
+func checkNames[I any](key string, id func(I) string, input I) (err error) {
+	defer failure.Recover(&err)
+
+	switch {
+	case key == "":
+		return errEmptyKey
+	case id(input) == "":
+		return errEmptyID
+	}
+	return nil
+}
+
+// inputError makes the lanes split a batch, so that only the input at index fails.
+type inputError struct {
+	refusedError
+	index int
+}
+
+func (e *inputError) Divisible() bool { return true }
+func (e *inputError) Culprit() int    { return e.index }

@@ -1,0 +1,65 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/projected"
+)
+
+// Parts exposes the parts of an [Outbox] to [Options].Instrument.
+type Parts struct {
+	// Observe adds an observer of the lanes. Call it only during Instrument.
+	Observe func(ferry.Observer)
+	// Stats returns the state of the lanes.
+	Stats func() ferry.Stats[string]
+	// Lag queries how many keys have waiting rows, and for how long. It is nil unless the table is a [Store] or embeds a
+	// *Store. For your own store, set it before you pass the parts on: see "Testing and monitoring" in the package's documentation.
+	Lag func(context.Context) (backends.Lag, error)
+	// Sweeper is the result of [NewSweeper]. Set its fields only during Instrument; the outbox runs it.
+	Sweeper *projected.Sweeper[string, string]
+
+	_ struct{}
+}
+
+// instrument calls Instrument, if there is one. Its own stop is never nil, and may be called repeatedly.
+func (o Options) instrument(parts Parts) (stop func() error, err error) {
+	if o.Instrument != nil {
+		stop, err = o.Instrument(parts)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if stop == nil {
+		stop = func() error { return nil }
+	}
+
+	if err := checkSettings(parts.Sweeper); err != nil {
+		return nil, errors.Join(err, stop())
+	}
+	return sync.OnceValue(stop), nil
+}
+
+// checkSettings returns the panic with which Run refuses an invalid field, and which would end the process in the
+// sweeper's goroutine. With a context that has ended, Run does nothing else.
+func checkSettings(sweeper *projected.Sweeper[string, string]) (err error) {
+	defer failure.Recover(&err)
+
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+
+	_ = sweeper.Run(ended)
+	return nil
+}
+
+// statsOf returns the statistics of lanes, which may be nil.
+func statsOf[I, O any](lanes *ferry.Ferry[string, I, O]) ferry.Stats[string] {
+	if lanes == nil {
+		return ferry.Stats[string]{}
+	}
+	return lanes.Stats()
+}
