@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"time"
 
-	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/schedule"
 )
 
 type Deposit struct {
@@ -15,35 +15,35 @@ type Deposit struct {
 	Cents       int
 }
 
+func (d Deposit) Key() string { return d.Account }
+
 // Line is a row of an account's statement.
 type Line struct{ Cents, Balance int }
 
-func book(balance int, d Deposit) (next int, row Line, rejection error) {
-	if d.ID == "" {
-		return balance, Line{}, errors.New("the deposit has no ID")
+type Wallet struct{ Balance int }
+
+func book(w Wallet, d Deposit) (next Wallet, row Line, rejection error) {
+	if w.Balance+d.Cents < 0 {
+		return w, Line{}, errors.New("insufficient funds")
 	}
-	if balance+d.Cents < 0 {
-		return balance, Line{}, errors.New("insufficient funds")
-	}
-	return balance + d.Cents, Line{d.Cents, balance + d.Cents}, nil
+	w.Balance += d.Cents
+	return w, Line{d.Cents, w.Balance}, nil
 }
 
 var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{})
 
 func Example() {
-	ctx, stop := context.WithCancel(context.Background())
+	ctx := context.Background()
 	table := outbox.InMemory[Line]() // Or outbox.OnEngine[Line](db.Kind("accounts")), or your own.
 
-	var sweeping sync.WaitGroup
-	sweeping.Go(func() { outbox.NewSweeper(write, table).Run(ctx) })
-	defer sweeping.Wait()
-	defer stop()
-
-	lanes := ferry.PerKey(ferry.Config{}, func(d Deposit) string { return d.Account }, write.Provide(table).Call)
-	defer lanes.Close(ctx)
+	wallets, err := outbox.Open(write, table, Deposit.Key, outbox.Options{})
+	if err != nil {
+		panic(err)
+	}
+	defer wallets.Close(ctx)
 
 	for _, d := range []Deposit{{"a", "ann", 500}, {"b", "ann", -900}, {"c", "ann", -200}, {"a", "ann", 500}} {
-		outcome, err := lanes.Submit(ctx, d)
+		outcome, err := wallets.Submit(ctx, d)
 		switch {
 		case err != nil:
 			fmt.Println(d.ID, "failed:", err) // Unless that is permanent, submit it again with the same ID.
@@ -54,8 +54,8 @@ func Example() {
 		}
 	}
 
-	record, err := write.Fold.Read(table, ctx, "ann")
-	fmt.Println("balance:", record.State, err)
+	wallet, err := wallets.State(ctx, "ann")
+	fmt.Println("balance:", wallet.Balance, err)
 	// Output:
 	// a projected {500 500} false
 	// b rejected: insufficient funds
@@ -68,7 +68,7 @@ func Example() {
 func ExampleResult() {
 	call := write.Provide(outbox.InMemory[Line]()).Call
 
-	for _, d := range []Deposit{{"a", "ann", 500}, {"a", "ann", 500}, {"a", "ann", 900}, {"", "ann", 100}} {
+	for _, d := range []Deposit{{"a", "ann", 500}, {"a", "ann", 500}, {"a", "ann", 900}} {
 		outcomes, err := call(context.Background(), d.Account, []Deposit{d})
 		if err != nil {
 			fmt.Println("failed:", err)
@@ -83,5 +83,19 @@ func ExampleResult() {
 	// {500 500} false <nil>
 	// {500 500} false <nil>
 	// {500 500} true <nil>
-	// {0 0} false the deposit has no ID
+}
+
+// Instrument can change the sweeper's settings. To get metrics too, end it with "return otelferry.Outbox(cfg)(parts)".
+func ExampleParts() {
+	sweepRarely := func(parts outbox.Parts) (stop func() error, err error) {
+		parts.Sweeper.Every = schedule.Spaced(30 * time.Second)
+		return nil, nil
+	}
+
+	wallets, err := outbox.Open(write, outbox.InMemory[Line](), Deposit.Key, outbox.Options{Instrument: sweepRarely})
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(wallets.Close(context.Background()))
+	// Output: <nil>
 }

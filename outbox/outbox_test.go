@@ -360,7 +360,7 @@ func TestNewPanics(t *testing.T) {
 	assert.Panics(t, "MaxBytes", with(outbox.Config{MaxBytes: -1}))
 	assert.Panics(t, "MaxRequest", with(outbox.Config{MaxRequest: -1}))
 	assert.Panics(t, "Window", with(outbox.Config{Window: -1}))
-	assert.Panics(t, "CacheBytes", with(outbox.Config{CacheBytes: -1}))
+	assert.Equal(t, assert.Recovered(with(outbox.Config{CacheBytes: -1})), nil)
 	assert.Panics(t, "cents is unexported", func() {
 		outbox.New(Payment.Ident, func(n int, p Payment) (int, hidden, error) { return n, hidden{p.Cents}, nil }, outbox.Config{})
 	})

@@ -54,8 +54,8 @@ func ReceiptOf(id string) Receipt {
 	return Receipt{Payment: Payment{ID: id, Cents: len(id)}, After: Account{Entries: 1, Cents: 2}}
 }
 
-// Test runs the kit and the simulation, each with this many histories, and then [States] and [ReusedStrings]. open returns
-// an empty store, whose name it is given.
+// Test runs the kit and the simulation, each with this many histories, and then [States], [ReusedStrings] and [Opened].
+// open returns an empty store, whose name it is given.
 func Test(t *testing.T, histories int, open func(name string) *outbox.Store[Receipt]) {
 	t.Helper()
 
@@ -72,6 +72,7 @@ func Test(t *testing.T, histories int, open func(name string) *outbox.Store[Rece
 	t.Run("simulation", func(t *testing.T) { Simulate(t, histories, open("outbox-simulation")) })
 	t.Run("states", func(t *testing.T) { States(t, open("outbox-states")) })
 	t.Run("reused strings", func(t *testing.T) { ReusedStrings(t, open("outbox-reused")) })
+	t.Run("opened", func(t *testing.T) { Opened(t, open("outbox-opened")) })
 }
 
 // OnEngines is [Test] on the engines that kind returns.

@@ -19,7 +19,7 @@
 //
 // Each batch has a root span, ferry.batch, with a link to the span of each of its callers. Samplers
 // can see the links. The call's context carries the span, so the store client's spans are its
-// children.
+// children. Statements that keys share, as those of an outbox on PostgreSQL, run without that context.
 //
 // With [Config].Propagate, each call of a service's view, and each delivery of messages, has a root span
 // goferry.deliver, with a link to the request behind each entry, whichever process committed it.
