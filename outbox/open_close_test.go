@@ -3,7 +3,7 @@ package outbox_test
 import (
 	"context"
 	"iter"
-	"sync/atomic"
+	syncatomic "sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -142,7 +142,7 @@ func TestL194AFailedOpenNamesTheCauseAndLeavesNothing(t *testing.T) {
 
 func TestInstrumentReachesTheSweeperBeforeItRuns(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		var rounds atomic.Int64
+		var rounds syncatomic.Int64
 		instrument := func(parts outbox.Parts) (func() error, error) {
 			assert.Equal(t, parts.Stats().Lanes, 0)
 			parts.Sweeper.Every = schedule.Spaced(25 * time.Second)

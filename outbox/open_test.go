@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync/atomic"
+	syncatomic "sync/atomic"
 	"testing"
 	"time"
 
@@ -28,7 +28,7 @@ func (l ledger) open(options outbox.Options) openLedger {
 
 func TestOpenSweepsAndLogs(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		var rowsDown, swapsDown atomic.Bool
+		var rowsDown, swapsDown syncatomic.Bool
 		table := newTable()
 		table.rowFault = func(Entry) error { return errorIf(rowsDown.Load()) }
 		table.swapFault = func() error { return errorIf(swapsDown.Load()) }
@@ -83,7 +83,7 @@ func TestOpenPassesContextValuesOnlyOnRequest(t *testing.T) {
 // hangingEngine counts its reads, which hang for every key but "quick".
 type hangingEngine struct {
 	*storingEngine
-	hanging atomic.Int64
+	hanging syncatomic.Int64
 }
 
 func (e *hangingEngine) Read(ctx context.Context, key string) (durable.StoredRecord, error) {
