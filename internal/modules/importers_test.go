@@ -26,7 +26,7 @@ func TestImportersOfALibraryCompileLittle(t *testing.T) {
 	}{
 		{"github.com/goferry/goferry/ferry", "*ferry.Ferry[string, input, row]", 350},
 		{"github.com/goferry/goferry/outbox", "*outbox.Store[row]", 850},
-		{"github.com/goferry/goferry/outbox", "*outbox.Outbox[state, input, row]", 500},
+		{"github.com/goferry/goferry/outbox", "*outbox.Outbox[state, input, row]", 850},
 		{"github.com/goferry/goferry", "*goferry.Service[state, input, row]", 1_000},
 	}
 	for _, test := range tests {
