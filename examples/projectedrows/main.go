@@ -1,5 +1,5 @@
-// Projectedrows books entries to accounts, and keeps one row per entry as their view. The view throttles one
-// row in nine and takes no writes for a while: bookings continue, and the missing rows are written later.
+// Projectedrows books entries to accounts, and keeps one row per entry as their view. The view rejects one
+// write in nine, and is down for a second: bookings continue, and the missing rows are written later.
 //
 // Duplicates of any age are found in the rows, so an entry costs the same however long its account's history is.
 // In return, bookings fail while the rows cannot be read, and deleting a row forgets its ID. Package outbox is
@@ -149,10 +149,8 @@ func unwritten(_ Store, _ context.Context, _ string, record Record) ([]string, e
 }
 
 var (
-	// retry is the schedule of zio-ferry's example. In a new program use this one, which fails fewer batches under contention:
-	//
-	//	schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
-	retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
+	// retry says when a batch is tried again after a conflict or another transient error of the store.
+	retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 
 	// commit reads an account, books a batch and writes the account back, unless it has changed meanwhile.
 	commit = fold.New[*backends.Error](Entry.id, read, backends.Step(book), Store.Commit, retry).For(readFor)
@@ -174,15 +172,16 @@ type Ledger struct {
 // Hooks are for your metrics and logs. They may be zero.
 type Hooks struct {
 	Lanes   ferry.Observer
-	OnVisit func(account string, pending projected.Projection[string], err error)
+	Sweeper func(*projected.Sweeper[string, string]) // It may change the sweeper before that starts.
 }
 
 // Start starts the lanes, which batch the entries of each account, and the sweeper, which finishes the
 // projections that an outage or a crash has interrupted.
 func Start(write Pipeline, store Store, hooks Hooks) *Ledger {
 	sweeper := projected.NewSweeper(write, store, Store.PendingKeys)
-	sweeper.Every, sweeper.MaxBackoff = schedule.Spaced(50*time.Millisecond), time.Second // The defaults are slower.
-	sweeper.OnVisit = hooks.OnVisit
+	if hooks.Sweeper != nil {
+		hooks.Sweeper(sweeper)
+	}
 
 	ctx, stop := context.WithCancel(context.Background())
 	l := &Ledger{

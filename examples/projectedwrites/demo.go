@@ -2,24 +2,33 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/examples/internal/demo"
 	"github.com/goferry/goferry/examples/internal/ledger"
-	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
 )
 
 const (
 	viewName = "the view"
 	intro    = "Clients book entries to accounts, and each account has a view, its statement, which goes down for a while.\n" +
 		"This run shows that bookings continue, that the view catches up by itself, and what batching gains."
-	windowCost = "Answers get slower until the windows are full: an account's record keeps its last %d IDs to recognize duplicates,\n" +
+	windowCost = "Answers get slower until the windows are full: this demo lets an account keep its last %d IDs to recognize duplicates,\n" +
 		"and every commit decodes and rewrites them all. The examples projectedrows and logs need no window."
+	readNext = "Read examples/projectedwrites/main.go next, which has this pipeline."
 )
+
+// demoWindow replaces the window of main.go. A run with -store sqlite:FILE may submit the entries of an earlier run
+// again, long after a client would have retried, and existing files hold this many IDs per account.
+const demoWindow = 1000
+
+// demoRetry gives up sooner than the retry of main.go, which would outlast the short outage and leave the sweeper no work.
+var demoRetry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
 
 func main() { demo.Main(viewName, build) }
 
@@ -31,16 +40,17 @@ func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 	}
 	f := faults.New(plan(o))
 	store := faults.View(f, disk)
-	l := Start(forDemo(archive), store, Hooks{Lanes: demo.Lanes.Observer, OnVisit: demo.CountVisit})
+	l := Start(forDemo(archive), store, Hooks{Lanes: demo.Lanes.Observer, Sweeper: demo.TuneSweeper})
 
 	return demo.Parts{
-		Intro:  intro,
-		Note:   fmt.Sprintf(windowCost, window),
-		Submit: l.submit,
-		Close:  l.Close,
-		Heal:   func() { f.Heal() },
-		Disk:   disk,
-		End:    end,
+		Intro:    intro,
+		Note:     fmt.Sprintf(windowCost, demoWindow),
+		ReadNext: readNext,
+		Submit:   l.submit,
+		Close:    l.Close,
+		Heal:     func() { f.Heal() },
+		Disk:     disk,
+		End:      end,
 		Statement: func(ctx context.Context, account string) (ledger.Statement, error) {
 			record, err := disk.Read(ctx, account)
 			return ledger.Statement(record.Body.Statement), err
@@ -64,34 +74,35 @@ func newTrial(ctx context.Context, o demo.Options, countCall func()) (demo.Trial
 		return demo.Trial{}, err
 	}
 	f := faults.New(faults.Plan{Seed: o.Seed, Read: slow, Commit: slow, Project: slow, Hook: func(faults.Event) { countCall() }})
-	store := faults.View(f, disk)
-	direct := write.Provide(store)
-	lanes := ferry.PerKey(ferry.Config{}, Entry.key, direct.Call) // Without a sweeper, whose calls would be counted.
-
-	return demo.Trial{
-		WithLanes: func(ctx context.Context, e ledger.Entry) error {
-			_, err := lanes.Submit(ctx, Entry(e))
-			return err
-		},
-		WithoutLanes: func(ctx context.Context, e ledger.Entry) error {
-			_, err := direct.Call(ctx, e.Account, []Entry{Entry(e)})
-			return err
-		},
-		End: func() error { return errors.Join(lanes.Close(ctx), end()) },
-	}, nil
+	return demo.NewTrial(ctx, write.Provide(faults.View(f, disk)).Call, end), nil
 }
 
-// forDemo returns a copy of write that counts its retries, and recognizes the entries that are in archive.
+// forDemo returns a copy of write that counts its retries, and recognizes the entries in archive and in demoWindow.
 func forDemo(archive demo.Archive) Pipeline {
+	step := backends.Step(bookInDemoWindow)
+
 	w := write
-	w.Fold.Retry = retry.Tap(demo.CountRetry)
+	w.Fold.Retry = demoRetry.Tap(demo.CountRetry)
 	w.Fold.Step = func(record Record, e Entry) (Record, Answer, bool) {
 		if receipt, ok := archive.Find(e.Account, e.ID); ok {
 			return record, Answer{Receipt: Receipt(receipt), Duplicate: true}, false
 		}
-		return write.Fold.Step(record, e)
+		return step(record, e)
 	}
 	return w
+}
+
+// bookInDemoWindow is book, except that the account keeps demoWindow IDs.
+func bookInDemoWindow(a Account, e Entry) (next Account, answer Answer, changed bool) {
+	recent := a.Recent
+	if _, isDuplicate := recent.Find(e.ID); isDuplicate {
+		return book(a, e)
+	}
+
+	a.Recent = fold.Recent[string, Receipt]{} // Otherwise book would spend its time on cutting the window.
+	next, answer, changed = book(a, e)
+	next.Recent = recent.Add(e.ID, answer.Receipt, demoWindow)
+	return next, answer, changed
 }
 
 // submit books an entry, with the types that all examples report.
@@ -114,5 +125,5 @@ var slow = faults.Mix{Latency: faults.Latency{Min: time.Millisecond, Max: 3 * ti
 func plan(o demo.Options) faults.Plan {
 	rough := slow
 	rough.Throttle, rough.Lost, rough.Late = faults.Rate{P: 0.02}, faults.Rate{P: 0.01}, faults.Rate{P: 0.005}
-	return faults.Plan{Seed: o.Seed, Read: slow, Commit: rough, Project: rough}
+	return faults.Plan{Seed: o.Seed, Read: slow, Commit: rough, Project: rough, Hook: demo.CountViewWrite}
 }

@@ -46,11 +46,9 @@ type Answer struct {
 }
 
 // window is how many of its latest entries an account recognizes as duplicates. Every commit decodes and
-// rewrites them all, so choose the smallest window that covers your clients' retries.
-//
-// In a new program use about 100, or package outbox if that is too few: 1,000 costs most of the throughput.
-// This program keeps 1,000, because a smaller window would forget IDs that its files already hold.
-const window = 1000
+// rewrites them all, so choose the smallest window that covers your clients' retries. If they need many more,
+// use package outbox, which recognizes duplicates of any age.
+const window = 100
 
 // Account is the body of a key's record.
 type Account struct {
@@ -82,10 +80,8 @@ func statement(a Account) Statement { return a.Statement }
 type Store = backends.ViewStore[string, Account]
 
 var (
-	// retry is the schedule of zio-ferry's example. In a new program use this one, which fails fewer batches under contention:
-	//
-	//	schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
-	retry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
+	// retry says when a batch is tried again after a conflict or another transient error of the store.
+	retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 
 	// commit reads an account, books a batch and writes the account back, unless it has changed meanwhile.
 	commit = fold.New[*backends.Error](Entry.id, Store.Read, backends.Step(book), Store.Commit, retry)
@@ -107,15 +103,16 @@ type Ledger struct {
 // Hooks are for your metrics and logs. They may be zero.
 type Hooks struct {
 	Lanes   ferry.Observer
-	OnVisit func(account string, pending projected.Projection[string], err error)
+	Sweeper func(*projected.Sweeper[string, string]) // It may change the sweeper before that starts.
 }
 
 // Start starts the lanes, which batch the entries of each account, and the sweeper, which finishes the
 // projections that an outage or a crash has interrupted.
 func Start(write Pipeline, store Store, hooks Hooks) *Ledger {
 	sweeper := projected.NewSweeper(write, store, Store.PendingKeys)
-	sweeper.Every, sweeper.MaxBackoff = schedule.Spaced(50*time.Millisecond), time.Second // The defaults are slower.
-	sweeper.OnVisit = hooks.OnVisit
+	if hooks.Sweeper != nil {
+		hooks.Sweeper(sweeper)
+	}
 
 	ctx, stop := context.WithCancel(context.Background())
 	l := &Ledger{

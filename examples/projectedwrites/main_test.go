@@ -18,7 +18,11 @@ func TestTemporary(t *testing.T)  { demotest.Temporary(t) }
 func TestBadOptions(t *testing.T) { demotest.BadOptions(t, viewName, build) }
 func TestUpgrade(t *testing.T)    { demotest.Upgrade(t, "testdata/38d6b10.sql") }
 func TestCopyable(t *testing.T)   { demotest.Copyable(t) }
-func TestBatching(t *testing.T)   { demotest.Batching(t, viewName, build) }
+func TestAddsUp(t *testing.T)     { demotest.AddsUp(t, viewName, build, 50) }
+func TestReadNext(t *testing.T)   { demotest.ReadNext(t, viewName, build) }
+
+// Without lanes each entry costs a read, a commit and a projection.
+func TestBatching(t *testing.T) { demotest.Batching(t, viewName, build, 3) }
 
 func TestTheOutputExplainsTheWindow(t *testing.T) {
 	demotest.Says(t, viewName, build, `^Answers get slower .* its last 1000 IDs .*\nand every commit decodes and rewrites them all`)

@@ -39,3 +39,20 @@ func TestImportedEntriesKeepTheirReceiptsAndLeaveTheRecord(t *testing.T) {
 	assert.Equal(t, strings.Contains(demotest.Body(t, path, "account-0"), "imported"), false)
 	demotest.Duplicates(t, build, path, want, 15)
 }
+
+// The files of earlier demos hold 1,000 IDs per account, which is more than the window of main.go.
+func TestANewEntryPushesOnlyOneIDOutOfAnOldWindow(t *testing.T) {
+	t.Parallel()
+	var record Record
+	for n := range 1000 {
+		record.Body.Recent = record.Body.Recent.Add(strconv.Itoa(n), Receipt{Number: n}, 1000)
+	}
+
+	step := forDemo(nil).Fold.Step
+	record, _, _ = step(record, Entry{ID: "new"})
+	assert.Equal(t, len(record.Body.Recent.IDs()), 1000)
+
+	_, answer, changed := step(record, Entry{ID: "1"})
+	assert.Equal(t, answer, Answer{Receipt: Receipt{Number: 1}, Duplicate: true})
+	assert.Equal(t, changed, false)
+}

@@ -3,12 +3,8 @@ package demo
 import (
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"slices"
 	"sync"
-	"sync/atomic"
-	"text/tabwriter"
 	"time"
 
 	"github.com/goferry/goferry/examples/internal/ledger"
@@ -16,19 +12,15 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// What the hooks of the pipelines count, which are package-level variables as the pipelines are.
-var batches, batched, retries atomic.Int64
-
-// CountRetry counts a retry of the store: for schedule.Schedule.Tap.
-func CountRetry(error, time.Duration) { retries.Add(1) }
-
 // counts are what the clients were told.
 type counts struct {
-	mu                                      sync.Mutex
-	projected, committed, replayed, retried int
-	took                                    []time.Duration
-	at                                      []time.Time              // When each answer came.
-	told                                    map[string]*ledger.Audit // By accounts.
+	mu                            sync.Mutex
+	projected, committed, retried int
+	sentTwice                     int // Duplicates whose client had an answer already.
+	bookedUnnoticed               int // Duplicates that were their client's first answer.
+	took                          []time.Duration
+	at                            []time.Time              // When each answer came.
+	told                          map[string]*ledger.Audit // By accounts.
 }
 
 // client submits entries one after the other, each until it is answered, and one in fifty once
@@ -68,9 +60,14 @@ func (c *counts) answered(entry ledger.Entry, outcome Outcome, took time.Duratio
 	c.audit(entry.Account).Note(entry.ID, outcome.Result.Receipt)
 	c.took = append(c.took, took)
 	c.at = append(c.at, time.Now())
-	if outcome.Result.Replay {
-		c.replayed++
+
+	switch {
+	case outcome.Result.Replay && first:
+		c.bookedUnnoticed++
+	case outcome.Result.Replay:
+		c.sentTwice++
 	}
+
 	switch {
 	case !first:
 	case outcome.Status == projected.Projected:
@@ -91,18 +88,18 @@ func (c *counts) audit(account string) *ledger.Audit {
 	return c.told[account]
 }
 
-// Sweep is the Run of a sweeper that looks every 50 ms.
+// Sweep returns the Run of a sweeper, after [TuneSweeper].
 func Sweep(s *projected.Sweeper[string, string]) func(context.Context) error {
-	s.Every = schedule.Spaced(50 * time.Millisecond)
-	s.MaxBackoff = time.Second
-	s.OnVisit = CountVisit
+	TuneSweeper(s)
 	return s.Run
 }
 
-var visits atomic.Int64
-
-// CountVisit counts a visit of a sweeper: for its OnVisit.
-func CountVisit(string, projected.Projection[string], error) { visits.Add(1) }
+// TuneSweeper counts a sweeper's visits, and makes it look every 50 ms, because a run lasts only seconds.
+func TuneSweeper(s *projected.Sweeper[string, string]) {
+	s.Every = schedule.Spaced(50 * time.Millisecond)
+	s.MaxBackoff = time.Second
+	s.OnVisit = func(string, projected.Projection[string], error) { visits.Add(1) }
+}
 
 // progress prints a line every second, until ctx ends.
 func (r *run) progress(ctx context.Context) {
@@ -130,43 +127,4 @@ func (r *run) println(line any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fmt.Fprintln(r.stderr, line)
-}
-
-// table prints what the clients were told, and what it cost.
-func (r *run) table(w io.Writer) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	slices.Sort(r.took)
-	mean := 0.0
-	if n := batches.Load(); n > 0 {
-		mean = float64(batched.Load()) / float64(n)
-	}
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	defer t.Flush()
-	fmt.Fprintf(t, "\nEntries saved\t%d\n", r.projected+r.committed)
-	fmt.Fprintf(t, "  in the view at once (status Projected)\t%d\n", r.projected)
-	fmt.Fprintf(t, "  in the view later (status Committed)\t%d\n", r.committed)
-	fmt.Fprintf(t, "Duplicates recognized, and not booked again\t%d\n", r.replayed)
-	fmt.Fprintf(t, "Store errors that the pipeline retried\t%d\n", retries.Load())
-	fmt.Fprintf(t, "Errors that reached a client, which sent again\t%d\n", r.retried)
-	fmt.Fprintf(t, "Sweeper's attempts to catch a view up\t%d\n", visits.Load())
-	fmt.Fprintf(t, "Batches\t%d, of %.1f entries on average\n", batches.Load(), mean)
-	tenth := (len(r.at) + 9) / 10
-	fmt.Fprintf(t, "Answers per second\t%.0f at the start, %.0f at the end\n", rate(r.at[:tenth]), rate(r.at[len(r.at)-tenth:]))
-	fmt.Fprintf(t, "Time to an answer\t%v median, %v p99\n", r.percentile(50), r.percentile(99))
-}
-
-// rate returns how many answers came a second, 0 if it cannot be told.
-func rate(at []time.Time) float64 {
-	if len(at) == 0 || at[0].Equal(at[len(at)-1]) {
-		return 0
-	}
-	return float64(len(at)-1) / at[len(at)-1].Sub(at[0]).Seconds()
-}
-
-func (c *counts) percentile(p int) time.Duration {
-	if len(c.took) == 0 {
-		return 0
-	}
-	return c.took[(len(c.took)-1)*p/100].Round(10 * time.Microsecond)
 }

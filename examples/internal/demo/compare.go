@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/examples/internal/ledger"
+	"github.com/goferry/goferry/ferry"
 )
 
 // Trial is an example's pipeline on a new store without faults, for measuring what batching gains.
@@ -20,6 +21,33 @@ type Trial struct {
 	WithLanes, WithoutLanes func(context.Context, ledger.Entry) error
 	// End closes the ferry and the store.
 	End func() error
+}
+
+// entryLike is an example's own copy of [ledger.Entry].
+type entryLike interface {
+	~struct {
+		ID      string `json:"id"`
+		Account string `json:"account"`
+		Cents   int64  `json:"cents"`
+	}
+}
+
+// NewTrial returns the trial of a pipeline's call, whose store end closes. It runs no sweeper, because that one's
+// calls would be counted too.
+func NewTrial[I entryLike, O any](ctx context.Context, call func(context.Context, string, []I) ([]O, error), end func() error) Trial {
+	lanes := ferry.PerKey(ferry.Config{}, func(e I) string { return ledger.Entry(e).Account }, call)
+
+	return Trial{
+		WithLanes: func(ctx context.Context, e ledger.Entry) error {
+			_, err := lanes.Submit(ctx, I(e))
+			return err
+		},
+		WithoutLanes: func(ctx context.Context, e ledger.Entry) error {
+			_, err := call(ctx, e.Account, []I{I(e)})
+			return err
+		},
+		End: func() error { return errors.Join(lanes.Close(ctx), end()) },
+	}
 }
 
 // trialEntries bounds the entries of a trial, because the one without lanes is slow.

@@ -19,7 +19,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/examples/internal/ledger"
-	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -46,8 +45,10 @@ type Parts struct {
 	// Intro says in two sentences what the run will show.
 	Intro string
 	// Note may be empty. Otherwise it follows the table of results, and explains them.
-	Note   string
-	Submit func(context.Context, ledger.Entry) (Outcome, error)
+	Note string
+	// ReadNext may be empty. Otherwise it ends a successful run, and names the file to read next.
+	ReadNext string
+	Submit   func(context.Context, ledger.Entry) (Outcome, error)
 	// Close is called once nothing is pending, or when the run has failed.
 	Close func(context.Context) error
 	// Sweep runs the sweeper. It is nil if the example has started one, which Close stops.
@@ -120,6 +121,7 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		fmt.Fprintln(stderr, err)
 		return 2
 	}
+	resetCounters()
 	parts, err := build(ctx, o)
 	if err != nil {
 		fmt.Fprintln(stderr, err)
@@ -167,10 +169,15 @@ func (r *run) writeAndCheck(ctx context.Context, source iter.Seq2[ledger.Entry, 
 	if gain != nil {
 		gain.print(stdout)
 	}
-	if err == nil {
-		fmt.Fprintf(stdout, "\nOK: nothing was lost or booked twice, and every view matches its account (accounts: %d, entries: %d).\n", len(r.told), entries)
+	if err != nil {
+		return badLines, err
 	}
-	return badLines, err
+
+	fmt.Fprintf(stdout, "\nOK: nothing was lost or booked twice, and every view matches its account (accounts: %d, entries: %d).\n", len(r.told), entries)
+	if r.ReadNext != "" {
+		fmt.Fprintf(stdout, "\n%s\n", r.ReadNext)
+	}
+	return badLines, nil
 }
 
 // run is one run of an example.
@@ -289,9 +296,3 @@ func (r *run) checkAll(ctx context.Context) (entries int, err error) {
 	}
 	return entries, nil
 }
-
-// Lanes is how the examples bound their ferry, and count its batches.
-var Lanes = ferry.Config{Observer: ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, _ error) {
-	batches.Add(1)
-	batched.Add(int64(b.Size))
-}}}

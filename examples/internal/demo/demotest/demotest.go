@@ -64,25 +64,31 @@ func Outage(t *testing.T, broken string, build Build) {
 	}
 	wantMatches(t, stdout, `^Entries saved +3000$`, `^  in the view at once .* [1-9]\d*$`, inTheViewLater, `^Errors that reached .* \d+$`,
 		`^Duplicates .* [1-9]\d*$`, `^Batches +[1-9]`, `^Store errors .* [1-9]\d*$`, `^Sweeper's .* [1-9]\d*$`,
-		`^Answers per second +[1-9]\d* at the start, [1-9]`, `^Time to an answer +\S+s median, \S+s p99`, verdict(`\d+`, "3000")+`\n\z`)
+		`^Answers per second +[1-9]\d* at the start, [1-9]`, `^Time to an answer +\S+s median, \S+s p99`, verdict(`\d+`, "3000")+`\n(\n(.*\.go\b.*\n)+)?\z`)
 	wantMatches(t, stderr, `\AClients .*\.\nThis run shows .*\.\n\n`, `Phase 1: 32 clients`, "Phase 2: "+broken+" is down for 2s;",
 		"Phase 3: "+broken+" is back,", `Phase 4: checking`, `s +\d+ entries saved so far, \d+ of them`)
 }
 
 const inTheViewLater = `^  in the view later .* [1-9]\d*$`
 
-// verdict returns the pattern of the last line of a successful run.
+// verdict returns the pattern of the verdict of a successful run.
 func verdict(accounts, entries string) string {
 	return `^OK: nothing was lost or booked twice, and every view matches its account \(accounts: ` + accounts + `, entries: ` + entries + `\)\.$`
 }
 
 // Batching checks that the run compares the same entries with and without lanes, but not on a user's input.
-func Batching(t *testing.T, broken string, build Build) {
+// Without lanes, each entry must cost callsPerEntry calls of the store.
+func Batching(t *testing.T, broken string, build Build, callsPerEntry int) {
 	_, stdout, stderr := run(t, broken, build, "", "-entries", "1200", "-outage", "0")
 
-	// Without lanes each entry costs a read, a commit and a projection.
-	wantMatches(t, stdout, `^The same 1000 entries +Store calls +Time$`, `^  without lanes .*\) +3000 +\S+s$`, `^  with lanes .*\) +1?\d{3} +\d+ms$`)
+	wantMatches(t, stdout, `^The same 1000 entries +Store calls +Time$`, `^  without lanes .*\) +\d+ +\S+s$`, `^  with lanes .*\) +\d{3,} +\d+ms$`)
 	wantMatches(t, stderr, `Phase 3: what does batching gain`)
+
+	with, without := figure(t, stdout, "with lanes"), figure(t, stdout, "without lanes")
+	assert.Equal(t, without, 1000*callsPerEntry)
+	if with >= without*2/3 {
+		t.Errorf("got %d calls with lanes, want less than two thirds of %d", with, without)
+	}
 
 	_, stdout, _ = run(t, broken, build, `{"id":"1","account":"a","cents":5}`, "-input", "-")
 	assert.Equal(t, strings.Contains(stdout, "with lanes"), false)

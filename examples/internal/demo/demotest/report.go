@@ -1,0 +1,85 @@
+package demotest
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"sync/atomic"
+	"testing"
+
+	"github.com/goferry/goferry/examples/internal/demo"
+	"github.com/goferry/goferry/examples/internal/ledger"
+	"github.com/goferry/goferry/internal/assert"
+)
+
+// AddsUp checks the report against the answers that the clients got, and against a view that throttles one write in
+// throttleEvery.
+func AddsUp(t *testing.T, broken string, build Build, throttleEvery int) {
+	const entries = 2000
+	var seen answers
+	code, stdout, _ := run(t, broken, seen.watch(build), "", "-entries", strconv.Itoa(entries), "-outage", "50ms")
+	assert.Equal(t, code, 0)
+	t.Log(stdout)
+	count := func(label string) int { return figure(t, stdout, label) }
+
+	assert.Equal(t, count("in the view at once")+count("in the view later"), entries)
+	assert.Equal(t, count("Duplicates"), int(seen.duplicates.Load()))
+	assert.Equal(t, count("sent twice"), int(seen.all.Load())-entries)
+	assert.Equal(t, count("sent twice")+count("retried after a lost reply"), count("Duplicates"))
+
+	writes, throttled := count("Writes to the view"), count("rejected")
+	assert.Equal(t, count("accepted")+throttled+count("left without a reply"), writes)
+	if want := writes / throttleEvery; throttled < want/2 || throttled > want*2 {
+		t.Errorf("got %d throttled writes of %d, want about %d", throttled, writes, want)
+	}
+	wantMatches(t, stdout, `^Writes tried while it was down +[1-9]`)
+}
+
+// answers counts what a pipeline tells its clients.
+type answers struct{ all, duplicates atomic.Int64 }
+
+func (a *answers) watch(build Build) Build {
+	return func(ctx context.Context, o demo.Options) (demo.Parts, error) {
+		parts, err := build(ctx, o)
+		parts.Trial = nil
+
+		submit := parts.Submit
+		parts.Submit = func(ctx context.Context, entry ledger.Entry) (demo.Outcome, error) {
+			outcome, err := submit(ctx, entry)
+			if err == nil {
+				a.all.Add(1)
+			}
+			if outcome.Result.Replay {
+				a.duplicates.Add(1)
+			}
+			return outcome, err
+		}
+		return parts, err
+	}
+}
+
+// figure returns the first number in the line of a report that begins with label.
+func figure(t *testing.T, report, label string) int {
+	t.Helper()
+	match := regexp.MustCompile(`(?m)^ *` + label + `.*? (\d+)`).FindStringSubmatch(report)
+	if match == nil {
+		t.Fatalf("the report has no line %q", label)
+	}
+
+	n, err := strconv.Atoi(match[1])
+	assert.Must(t, err)
+	return n
+}
+
+// ReadNext checks that the report ends with a file to read, and that the files which it names exist.
+func ReadNext(t *testing.T, broken string, build Build) {
+	_, stdout, _ := run(t, broken, build, "", "-entries", "10")
+	wantMatches(t, stdout, `^Read \S+\.go next.*\n\z`)
+
+	for _, name := range regexp.MustCompile(`\S+\.go\b`).FindAllString(stdout, -1) {
+		_, err := os.Stat(filepath.Join("../..", name))
+		assert.Must(t, err)
+	}
+}
