@@ -24,9 +24,11 @@ import (
 
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
-		"ferryctl": func() { ctl.Main() },
-		"ours":     ours,
-		"broken":   broken,
+		"ferryctl":     func() { ctl.Main() },
+		"ours":         ours,
+		"broken":       broken,
+		"ordersctl":    ordersctl,
+		"place-orders": placeOrders,
 	})
 }
 
