@@ -3,7 +3,10 @@
 //	go -C internal/tools run ./api ROOT
 //
 // It compares every public package with the last release by apidiff, and runs the examples of the first
-// release against the checkout. It needs the git history and PostgreSQL's programs. The releases are
+// release against the checkout. It also checks that the internal packages which released modules import
+// from each other still exist.
+//
+// It needs the git history and PostgreSQL's programs. The releases are
 // extracted into goferry-releases in the user's cache directory, which is safe to delete.
 package main
 
@@ -43,7 +46,7 @@ func run(args []string) error {
 }
 
 // check compares root with the last of releases, and runs the examples of the first, except those in the directories
-// of skipExamples. It writes its progress to out.
+// of skipExamples. It checks the internal paths of all releases, and writes its progress to out.
 func check(out io.Writer, root tree, cache string, releases, skipExamples []string) error {
 	firstCommit, lastCommit := releases[0], releases[len(releases)-1]
 	first, err := root.extract(firstCommit, cache)
@@ -64,6 +67,9 @@ func check(out io.Writer, root tree, cache string, releases, skipExamples []stri
 	for _, c := range changes {
 		problems = append(problems, fmt.Errorf("%s: %s: %s", c.dir, c.name, c.what))
 	}
+
+	fmt.Fprintln(out, "== the internal paths that released modules import")
+	problems = append(problems, checkPaths(root, releases))
 
 	fmt.Fprintf(out, "== the examples of %.7s\n", firstCommit)
 	problems = append(problems, runExamples(out, first, root, skipExamples))

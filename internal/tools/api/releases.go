@@ -27,6 +27,9 @@ var releases = []string{
 // both releases. Do not add to it: deprecate a name instead of changing it.
 var redefined = []string{"backends/durable", "sim", "sim/lanes"}
 
+// movedEarly has the internal packages that the stores of 0.1 or 0.2 import, and that had moved by 0.3. Do not add to it.
+var movedEarly = []string{"backends/internal/contract", "backends/internal/group", "internal/mishap", "internal/pgserver", "internal/proxy"}
+
 // reworded turns error messages of 0.1 into those of 0.2, which quotes keys. It is applied to
 // the expected output of the examples, never to their code.
 var reworded = strings.NewReplacer(
