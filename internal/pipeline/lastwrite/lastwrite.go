@@ -9,8 +9,11 @@ package lastwrite
 // few large values cannot displace all others.
 const MinEntries = 64
 
-// CalmWrites is how many writes [Cache.Calm] looks back.
+// CalmWrites is how many writes [Cache.Calm] looks back, unless they are [Write].InRounds.
 const CalmWrites = 8
+
+// maxUntilCalm bounds the wait of [Write].InRounds, so that a cache soon returns after the other writers have gone.
+const maxUntilCalm = 256
 
 // Write describes a write that has succeeded. F is the type of the store's fences.
 type Write[F comparable, V any] struct {
@@ -22,6 +25,10 @@ type Write[F comparable, V any] struct {
 
 	// NeededRead says that a guess would have failed even with the right fence, as it does for a duplicate.
 	NeededRead bool
+
+	// InRounds says that processes take turns with many keys at once. One turn can then have more than CalmWrites writes
+	// that meet no other writer. So each write that does meet one adds CalmWrites to the wait, instead of restarting it.
+	InRounds bool
 }
 
 // Cache is a bounded cache of values, by key. The zero value is empty. It is not safe for concurrent use.
@@ -52,9 +59,12 @@ func (c *Cache[F, V]) Put(key string, write Write[F, V], generationBytes int) {
 	last := c.find(key)
 	hasOtherWriter := last != nil && last.fence != write.Replaced
 
-	if hasOtherWriter {
+	switch {
+	case hasOtherWriter && write.InRounds:
+		c.untilCalm = min(c.untilCalm+CalmWrites, maxUntilCalm)
+	case hasOtherWriter:
 		c.untilCalm = CalmWrites
-	} else if last != nil && c.untilCalm > 0 {
+	case last != nil && c.untilCalm > 0:
 		c.untilCalm--
 	}
 
