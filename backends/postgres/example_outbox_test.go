@@ -17,7 +17,6 @@ import (
 
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -38,9 +37,6 @@ type Receipt struct {
 }
 
 func book(w Wallet, d Deposit) (next Wallet, row Receipt, rejection error) {
-	if d.ID == "" {
-		return w, Receipt{}, errors.New("the deposit has no ID")
-	}
 	if w.Balance+d.Cents < 0 {
 		return w, Receipt{}, errors.New("insufficient funds")
 	}
@@ -48,13 +44,13 @@ func book(w Wallet, d Deposit) (next Wallet, row Receipt, rejection error) {
 	return w, Receipt{Cents: d.Cents, Balance: w.Balance, Time: d.Time}, nil
 }
 
-var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{SharedKeys: true})
+var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{})
 
 // now stands in for time.Now, so that the output is always the same.
 func now() time.Time { return time.Date(2030, 5, 1, 9, 0, 0, 0, time.UTC) }
 
 // An outbox behind an HTTP handler gets a deposit, its duplicate, an overdraft and an account that PostgreSQL cannot store.
-// It also serves a statement in pages, and expires receipts after 90 days.
+// It also serves the balance and a statement in pages, and expires receipts after 90 days.
 func Example_outbox() {
 	if err := exampleOutbox(context.Background(), os.Getenv("DATABASE_URL")); err != nil {
 		fmt.Println(err)
@@ -65,6 +61,7 @@ func Example_outbox() {
 	// 200 {"Cents":500,"Balance":500,"Time":"2030-05-01T09:00:00Z"}
 	// 422 insufficient funds
 	// 400 the deposit cannot be stored
+	// 200 {"Balance":500}
 	// 200 {"entries":[{"id":"a","row":{"Cents":500,"Balance":500,"Time":"2030-05-01T09:00:00Z"}}],"next":""}
 	// 400 bad account or cursor
 	// expired: 1 <nil>
@@ -102,24 +99,22 @@ func exampleOutbox(ctx context.Context, address string) error {
 	defer indexing.Wait()
 	defer stopIndexing()
 
-	sweeper := outbox.NewSweeper(write, table)
-	lanes := ferry.PerKey(ferry.Config{}, func(d Deposit) string { return d.Account }, write.Provide(table).Call)
-
-	sweepCtx, stopSweeper := context.WithCancel(context.Background())
-	var sweeping sync.WaitGroup
-	sweeping.Go(func() { sweeper.Run(sweepCtx) })
-	defer sweeping.Wait()
-	defer stopSweeper()
+	wallets, err := outbox.Open(write, table, func(d Deposit) string { return d.Account }, outbox.Options{})
+	if err != nil {
+		return err
+	}
 
 	mux := http.NewServeMux()
-	mux.Handle("POST /wallets/{account}/deposits", depositHandler(lanes))
+	mux.Handle("POST /wallets/{account}/deposits", depositHandler(wallets))
+	mux.Handle("GET /wallets/{account}", balanceHandler(wallets))
 	mux.Handle("GET /wallets/{account}/statement", statementHandler(table))
 
-	// A real program runs an http.Server here, and shuts it down before it closes the lanes.
+	// A real program runs an http.Server here, and shuts it down before it closes the outbox.
 	sendDeposit(mux, "a", "/wallets/ann/deposits?cents=500")
 	sendDeposit(mux, "a", "/wallets/ann/deposits?cents=500")
 	sendDeposit(mux, "b", "/wallets/ann/deposits?cents=-900")
 	sendDeposit(mux, "c", "/wallets/%00/deposits?cents=1")
+	printResponse(mux, httptest.NewRequest("GET", "/wallets/ann", nil))
 	printResponse(mux, httptest.NewRequest("GET", "/wallets/ann/statement", nil))
 	printResponse(mux, httptest.NewRequest("GET", "/wallets/ann/statement?cursor=nonsense", nil))
 
@@ -129,10 +124,10 @@ func exampleOutbox(ctx context.Context, address string) error {
 
 	closeCtx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	return lanes.Close(closeCtx)
+	return wallets.Close(closeCtx)
 }
 
-func depositHandler(lanes *ferry.Ferry[string, Deposit, outbox.Outcome[Receipt]]) http.HandlerFunc {
+func depositHandler(wallets *outbox.Outbox[Wallet, Deposit, Receipt]) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		cents, err := strconv.ParseInt(r.FormValue("cents"), 10, 32)
 		if err != nil {
@@ -143,7 +138,7 @@ func depositHandler(lanes *ferry.Ferry[string, Deposit, outbox.Outcome[Receipt]]
 		ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 		defer cancel()
 
-		outcome, err := lanes.Submit(ctx, Deposit{r.Header.Get("Idempotency-Key"), r.PathValue("account"), cents, now()})
+		outcome, err := wallets.Submit(ctx, Deposit{r.Header.Get("Idempotency-Key"), r.PathValue("account"), cents, now()})
 		switch {
 		case failure.IsBadInput(err):
 			http.Error(w, "the deposit cannot be stored", http.StatusBadRequest)
@@ -155,6 +150,25 @@ func depositHandler(lanes *ferry.Ferry[string, Deposit, outbox.Outcome[Receipt]]
 		default: // It is durable, whether Projected or Committed.
 			w.Header().Set("Content-Type", "application/json")
 			json.NewEncoder(w).Encode(outcome.Result.Row)
+		}
+	}
+}
+
+func balanceHandler(wallets *outbox.Outbox[Wallet, Deposit, Receipt]) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
+		defer cancel()
+
+		wallet, err := wallets.State(ctx, r.PathValue("account"))
+		switch {
+		case failure.IsBadInput(err):
+			http.Error(w, "bad account", http.StatusBadRequest)
+		case err != nil:
+			slog.Warn("reading the balance failed", "error", err)
+			http.Error(w, "retry later", http.StatusServiceUnavailable)
+		default:
+			w.Header().Set("Content-Type", "application/json")
+			json.NewEncoder(w).Encode(wallet)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -50,9 +48,6 @@ type Movement struct {
 }
 
 func changeStock(s Stock, c StockChange) (next Stock, row Movement, rejection error) {
-	if c.ID == "" {
-		return s, Movement{}, errors.New("the change has no ID")
-	}
 	if c.Quantity < -s.OnHand {
 		return s, Movement{}, errors.New("not enough on hand")
 	}
@@ -62,8 +57,7 @@ func changeStock(s Stock, c StockChange) (next Stock, row Movement, rejection er
 	return s, Movement{At: at, Quantity: c.Quantity, OnHand: s.OnHand}, nil
 }
 
-// SharedKeys lets the table's constraints refuse an input, and suits any number of processes.
-var inventory = outbox.New(func(c StockChange) string { return c.ID }, changeStock, outbox.Config{SharedKeys: true})
+var inventory = outbox.New(func(c StockChange) string { return c.ID }, changeStock, outbox.Config{})
 
 // An outbox keeps the stock of each product, and writes its movements to a table that the application queries with SQL.
 func ExampleOpenTable() {
@@ -109,14 +103,10 @@ func exampleOpenTable(ctx context.Context, address string) error {
 	}
 	table := outbox.OnEngine[Movement](engine)
 
-	// The sweeper writes the rows that a process with the zero Config may have left waiting.
-	sweepCtx, stopSweeper := context.WithCancel(context.Background())
-	var sweeping sync.WaitGroup
-	sweeping.Go(func() { outbox.NewSweeper(inventory, table).Run(sweepCtx) })
-	defer sweeping.Wait()
-	defer stopSweeper()
-
-	lanes := ferry.PerKey(ferry.Config{}, func(c StockChange) string { return c.SKU }, inventory.Provide(table).Call)
+	stock, err := outbox.Open(inventory, table, func(c StockChange) string { return c.SKU }, outbox.Options{})
+	if err != nil {
+		return err
+	}
 
 	for _, change := range []StockChange{
 		{SKU: "bolt", ID: "a", Quantity: 10},
@@ -127,20 +117,20 @@ func exampleOpenTable(ctx context.Context, address string) error {
 		{SKU: "nut", ID: "e", Quantity: 5},
 	} {
 		change.At = time.Now()
-		submitStockChange(ctx, lanes, change)
+		submitStockChange(ctx, stock, change)
 	}
 	err = printInventory(ctx, pool)
 
 	closeCtx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	return errors.Join(err, lanes.Close(closeCtx))
+	return errors.Join(err, stock.Close(closeCtx))
 }
 
-func submitStockChange(ctx context.Context, lanes *ferry.Ferry[string, StockChange, outbox.Outcome[Movement]], c StockChange) {
+func submitStockChange(ctx context.Context, stock *outbox.Outbox[Stock, StockChange, Movement], c StockChange) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 
-	outcome, err := lanes.Submit(ctx, c)
+	outcome, err := stock.Submit(ctx, c)
 	switch {
 	case failure.IsBadInput(err): // Nothing was stored, and the ID stays free.
 		fmt.Printf("%s: the table refuses it\n", c.ID)

@@ -2,6 +2,7 @@ package sqlite_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -112,17 +113,22 @@ func Example_outboxDeleteLongKey() {
 	// <nil>
 }
 
+// TopUp is an input, which adds 100 cents to a wallet.
+type TopUp struct{ Owner, ID string }
+
+// Wallet is the state of a key.
+type Wallet struct{ Balance int }
+
 // Receipt is the row of a top-up.
 type Receipt struct{ Balance int }
 
-// topUp is a step that adds 100 cents. Its input is only an ID.
-func topUp(balance int, _ string) (next int, row Receipt, rejection error) {
-	next = balance + 100
-	return next, Receipt{Balance: next}, nil
+func topUp(w Wallet, _ TopUp) (next Wallet, row Receipt, rejection error) {
+	w.Balance += 100
+	return w, Receipt(w), nil
 }
 
 var (
-	topUps       = outbox.New(func(id string) string { return id }, topUp, outbox.Config{})
+	topUps       = outbox.New(func(t TopUp) string { return t.ID }, topUp, outbox.Config{})
 	walletOwners = []string{"ann", "bob", "cat"}
 )
 
@@ -143,12 +149,25 @@ func withThreeWallets(use func(context.Context, durable.Engine, *outbox.Store[Re
 
 	engine := db.Kind("wallets")
 	table := outbox.OnEngine[Receipt](engine)
-	for _, key := range walletOwners {
-		if _, err := topUps.Provide(table).Call(ctx, key, []string{"first", "second"}); err != nil {
-			return err
-		}
+	if err := topUpTwice(ctx, table); err != nil {
+		return err
 	}
 	return use(ctx, engine, table)
+}
+
+func topUpTwice(ctx context.Context, table *outbox.Store[Receipt]) error {
+	wallets, err := outbox.Open(topUps, table, func(t TopUp) string { return t.Owner }, outbox.Options{})
+	if err != nil {
+		return err
+	}
+	defer wallets.Close(ctx)
+
+	var inputs []TopUp
+	for _, owner := range walletOwners {
+		inputs = append(inputs, TopUp{owner, "first"}, TopUp{owner, "second"})
+	}
+	_, errs := wallets.SubmitAll(ctx, inputs)
+	return errors.Join(errs...)
 }
 
 // printWallets prints the balance and the rows of each of walletOwners.
@@ -162,7 +181,7 @@ func printWallets(ctx context.Context, table *outbox.Store[Receipt]) error {
 		if err != nil {
 			return err
 		}
-		fmt.Println(key, record.State, rows)
+		fmt.Println(key, record.State.Balance, rows)
 	}
 	return nil
 }

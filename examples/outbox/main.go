@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"log"
 
-	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/outbox"
-	"github.com/goferry/goferry/projected"
 )
 
 type Deposit struct {
@@ -16,45 +14,40 @@ type Deposit struct {
 	Cents       int
 }
 
+type Wallet struct{ Balance int }
+
 type Row struct {
 	ID      string
 	Balance int
 }
 
-func book(balance int, d Deposit) (next int, row Row, rejection error) {
-	if d.ID == "" {
-		return balance, Row{}, errors.New("missing ID")
+func book(w Wallet, d Deposit) (next Wallet, row Row, rejection error) {
+	if w.Balance+d.Cents < 0 {
+		return w, Row{}, errors.New("insufficient funds")
 	}
-	next = balance + d.Cents
-	if next < 0 {
-		return balance, Row{}, errors.New("insufficient funds")
-	}
-	return next, Row{d.ID, next}, nil
+	w.Balance += d.Cents
+	return w, Row{d.ID, w.Balance}, nil
 }
 
-var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{SharedKeys: true})
+var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{})
 
 func main() {
+	ctx := context.Background()
 	table := outbox.InMemory[Row]()
 
-	ctx, stop := context.WithCancel(context.Background())
-	var sweeping sync.WaitGroup
-	sweeping.Go(func() { outbox.NewSweeper(write, table).Run(ctx) })
-	defer sweeping.Wait()
-	defer stop()
-
-	lanes := ferry.PerKey(ferry.Config{}, func(d Deposit) string { return d.Account }, write.Provide(table).Call)
-	defer lanes.Close(ctx)
+	wallets, err := outbox.Open(write, table, func(d Deposit) string { return d.Account }, outbox.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer wallets.Close(ctx)
 
 	for _, d := range []Deposit{{"a", "ann", 500}, {"b", "ann", -900}, {"a", "ann", 500}} {
-		switch outcome, err := lanes.Submit(ctx, d); {
+		switch outcome, err := wallets.Submit(ctx, d); {
 		case err != nil: // It may be booked all the same, so a retry must have the same ID.
 			fmt.Println("failed:", err)
 		case outcome.Result.Rejection != nil:
 			fmt.Println("rejected:", outcome.Result.Rejection)
-		case outcome.Status == projected.Committed:
-			fmt.Println("booked, and the row follows:", outcome.Result.Row)
-		case outcome.Status == projected.Projected:
+		default:
 			fmt.Println("booked:", outcome.Result.Row)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
 )
@@ -24,8 +25,8 @@ func TestBook(t *testing.T) {
 		return Deposit{rapid.String().Draw(t, "id"), "ann", rapid.IntRange(-5, 5).Draw(t, "cents")}
 	})
 	kit := sim.ForOutboxStep(write, deposits)
-	kit.Invariant = func(balance int, rows []Row) error {
-		if balance < 0 || balance != rows[len(rows)-1].Balance {
+	kit.Invariant = func(w Wallet, rows []Row) error {
+		if w.Balance < 0 || w.Balance != rows[len(rows)-1].Balance {
 			return errors.New("the balance is negative, or not that of the last row")
 		}
 		return nil
@@ -34,11 +35,17 @@ func TestBook(t *testing.T) {
 }
 
 // Otherwise every later deposit without an ID would be acknowledged as a duplicate of the first.
-func TestEmptyIDIsRejected(t *testing.T) {
+func TestEmptyIDIsABadInput(t *testing.T) {
 	t.Parallel()
-	outcomes, err := write.Provide(openTable(t)).Call(t.Context(), "ann", []Deposit{{"", "ann", 500}, {"", "ann", 700}})
-	if err != nil || outcomes[0].Result.Rejection == nil || outcomes[1].Result.Rejection == nil {
-		t.Errorf("got %+v and %v, want two rejections", outcomes, err)
+	wallets, err := outbox.Open(write, openTable(t), func(d Deposit) string { return d.Account }, outbox.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer wallets.Close(t.Context())
+
+	_, errs := wallets.SubmitAll(t.Context(), []Deposit{{"", "ann", 500}, {"", "ann", 700}})
+	if !failure.IsBadInput(errs[0]) || !failure.IsBadInput(errs[1]) {
+		t.Errorf("got %v, want two bad inputs", errs)
 	}
 }
 

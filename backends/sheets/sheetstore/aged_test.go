@@ -17,14 +17,14 @@ import (
 )
 
 // restart runs the guide's program on a file that has had n deposits. Its first deposit repeats one of those.
-func (b *agedBook) restart(n int, handle func(*Lanes)) {
-	b.serve(func(*Lanes) {})
+func (b *agedBook) restart(n int, handle func(*Wallets)) {
+	b.serve(func(*Wallets) {})
 	b.fillQueue(n)
 	b.fillLedger(n)
 	time.Sleep(time.Minute)
 	b.report("making the file")
 
-	b.serve(func(lanes *Lanes) {
+	b.serve(func(lanes *Wallets) {
 		outcome, err := lanes.Submit(b.t.Context(), oldDeposit(n/2))
 		assert.Must(b.t, err)
 		assert.Equal(b.t, outcome.Result.Row.Balance, n/2)
@@ -37,7 +37,7 @@ func (b *agedBook) restart(n int, handle func(*Lanes)) {
 func TestAgedRestartAfterADay(t *testing.T) {
 	withAgedBook(t, func(_ *testing.T, b *agedBook) {
 		b.unpaged = true
-		b.restart(10_000, func(lanes *Lanes) {
+		b.restart(10_000, func(lanes *Wallets) {
 			n := b.depositDuring(lanes, func() { time.Sleep(17 * time.Minute) })
 			b.report(fmt.Sprint(n, " deposits"))
 		})
@@ -47,7 +47,7 @@ func TestAgedRestartAfterADay(t *testing.T) {
 // L184: the hour includes a cleanup, the first sync and the slices of the comparison.
 func TestAgedLedgerRunsForAnHour(t *testing.T) {
 	withAgedBook(t, func(_ *testing.T, b *agedBook) {
-		b.restart(*agedRows, func(lanes *Lanes) {
+		b.restart(*agedRows, func(lanes *Wallets) {
 			n := b.depositDuring(lanes, func() { time.Sleep(time.Hour - time.Second) })
 			b.report(fmt.Sprint(n, " deposits"))
 			time.Sleep(time.Minute)
@@ -69,7 +69,7 @@ func TestAgedLedgerIsMaintained(t *testing.T) {
 		db := sheetstore.New(b.process())
 		defer db.Close(t.Context())
 
-		b.serve(func(lanes *Lanes) {
+		b.serve(func(lanes *Wallets) {
 			b.report("adding the columns")
 			n := b.depositDuring(lanes, func() {
 				if n, err := layout.Backfill(t.Context(), db, filled); n != filled || err != nil {
@@ -88,10 +88,10 @@ func TestAgedLedgerIsMaintained(t *testing.T) {
 
 func TestAgedLedgerIsExamined(t *testing.T) {
 	withAgedBook(t, func(t *testing.T, b *agedBook) {
-		b.serve(func(*Lanes) {})
+		b.serve(func(*Wallets) {})
 		b.fillQueue(*agedRows / 20)
 		b.fillLedger(*agedRows)
-		b.serve(func(lanes *Lanes) {
+		b.serve(func(lanes *Wallets) {
 			b.report("starting")
 			b.depositDuring(lanes, func() {
 				findings, err := b.process().Examine(t.Context())

@@ -121,7 +121,7 @@ func (b *agedBook) process(tables ...sheets.Table) *sheets.Queue {
 	return queue
 }
 
-func (b *agedBook) serve(handle func(*Lanes)) {
+func (b *agedBook) serve(handle func(*Wallets)) {
 	assert.Must(b.t, serveLedger(b.t.Context(), b.service, b.id, 0, handle))
 }
 
@@ -209,7 +209,7 @@ func (b *agedBook) fillQueue(n int) {
 }
 
 // depositDuring submits a deposit every ten seconds until work returns. Each must succeed. It returns their number.
-func (b *agedBook) depositDuring(lanes *Lanes, work func()) (n int) {
+func (b *agedBook) depositDuring(lanes submitter, work func()) (n int) {
 	working, stop := context.WithCancel(b.t.Context())
 	var callers sync.WaitGroup
 	callers.Go(func() {

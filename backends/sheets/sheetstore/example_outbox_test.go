@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/sheetstore"
-	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -23,27 +23,26 @@ type Deposit struct {
 	Time        time.Time
 }
 
+type Wallet struct{ Balance int }
+
 type Row struct {
 	ID             string
 	Time           time.Time `json:",omitzero"`
 	Cents, Balance int
 }
 
-func deposit(balance int, d Deposit) (next int, row Row, rejection error) {
-	next = balance + d.Cents
-	switch {
-	case d.ID == "": // Each later deposit without an ID would be a duplicate of this one.
-		return balance, Row{}, errors.New("the deposit has no ID")
-	case next < 0:
-		return balance, Row{}, errors.New("insufficient funds")
+func deposit(w Wallet, d Deposit) (next Wallet, row Row, rejection error) {
+	if w.Balance+d.Cents < 0 {
+		return w, Row{}, errors.New("insufficient funds")
 	}
-	return next, Row{d.ID, d.Time, d.Cents, next}, nil
+	w.Balance += d.Cents
+	return w, Row{d.ID, d.Time, d.Cents, w.Balance}, nil
 }
 
-type Lanes = ferry.Ferry[string, Deposit, outbox.Outcome[Row]]
+type Wallets = outbox.Outbox[Wallet, Deposit, Row]
 
 // serveLedger keeps accounts in a spreadsheet while handle submits deposits.
-func serveLedger(ctx context.Context, service *sheetsv4.Service, id string, quota int, handle func(*Lanes)) error {
+func serveLedger(ctx context.Context, service *sheetsv4.Service, id string, quota int, handle func(*Wallets)) error {
 	layout, err := sheetstore.NewLayout[Row]("accounts", "Time", "Cents", "Balance")
 	if err != nil {
 		return err
@@ -61,19 +60,21 @@ func serveLedger(ctx context.Context, service *sheetsv4.Service, id string, quot
 	db := sheetstore.New(queue)
 	defer db.Close(ctx)
 
-	table := outbox.OnEngine[Row](layout.Engine(db))
-	write := outbox.New(func(d Deposit) string { return d.ID }, deposit, outbox.Config{WriteThrough: true})
-
 	background, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { _ = queue.Run(background, nil) })
-	running.Go(func() { _ = outbox.NewSweeper(write, table).Run(background) })
 	defer running.Wait()
 	defer stop()
 
-	lanes := ferry.PerKey(ferry.Config{}, func(d Deposit) string { return d.Account }, write.Provide(table).Call)
-	handle(lanes)
-	return lanes.Close(ctx)
+	table := outbox.OnEngine[Row](layout.Engine(db))
+	write := outbox.New(func(d Deposit) string { return d.ID }, deposit, outbox.Config{})
+
+	wallets, err := outbox.Open(write, table, func(d Deposit) string { return d.Account }, outbox.Options{})
+	if err != nil {
+		return err
+	}
+	handle(wallets)
+	return wallets.Close(ctx)
 }
 
 // A pipeline of package outbox keeps a balance per account and a row per deposit.
@@ -86,9 +87,13 @@ func Example_outbox() {
 	}
 
 	const noQuota = -1
-	err = serveLedger(ctx, service, server.Create("Ledger"), noQuota, func(lanes *Lanes) {
+	err = serveLedger(ctx, service, server.Create("Ledger"), noQuota, func(wallets *Wallets) {
 		for _, id := range []string{"a", "b", "a", ""} {
-			outcome, err := lanes.Submit(ctx, Deposit{id, "ann", 500, time.Now()})
+			outcome, err := wallets.Submit(ctx, Deposit{id, "ann", 500, time.Now()})
+			if failure.IsBadInput(err) {
+				fmt.Printf("the deposit %q is a bad input\n", id)
+				continue
+			}
 			fmt.Println(outcome.Result.Row.Balance, outcome.Result.Rejection, err)
 		}
 	})
@@ -99,5 +104,5 @@ func Example_outbox() {
 	// 500 <nil> <nil>
 	// 1000 <nil> <nil>
 	// 500 <nil> <nil>
-	// 0 the deposit has no ID <nil>
+	// the deposit "" is a bad input
 }

@@ -2,6 +2,7 @@ package sheetstore_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"time"
@@ -37,12 +38,18 @@ func Example_removeOldRows() {
 	defer db.Close(ctx)
 
 	table := outbox.OnEngine[Row](db.Kind("accounts"))
-	write := outbox.New(func(d Deposit) string { return d.ID }, deposit, outbox.Config{WriteThrough: true})
+	write := outbox.New(func(d Deposit) string { return d.ID }, deposit, outbox.Config{})
+	wallets, err := outbox.Open(write, table, func(d Deposit) string { return d.Account }, outbox.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer wallets.Close(ctx)
+
 	now := time.Now()
 	submitBoth := func() {
 		deposits := []Deposit{{"old", "ann", 500, now.AddDate(0, 0, -40)}, {"new", "ann", 500, now}}
-		outcomes, err := write.Provide(table).Call(ctx, "ann", deposits)
-		if err != nil {
+		outcomes, errs := wallets.SubmitAll(ctx, deposits)
+		if err := errors.Join(errs...); err != nil {
 			log.Fatal(err)
 		}
 		fmt.Println("old:", outcomes[0].Result.Row.Balance, "new:", outcomes[1].Result.Row.Balance)

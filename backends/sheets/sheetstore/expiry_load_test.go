@@ -47,9 +47,9 @@ func TestPagesAndExpiry(t *testing.T) {
 // fillAccounts sets up the guide's ledger with n rows, and with the records of their accounts.
 func (b *agedBook) fillAccounts(accounts, n int) {
 	b.unpaged = true // An expiry can make a large table small.
-	b.serve(func(*Lanes) {})
+	b.serve(func(*Wallets) {})
 	b.fill(kind, accounts, func(i int) sheets.Row {
-		return sheets.Row{"key": fmt.Sprint(i), "body": `{"version":1,"state":0}`, "state": "projected", "fence": 1, "format": 1, "_version": 1}
+		return sheets.Row{"key": fmt.Sprint(i), "body": `{"version":1,"state":{}}`, "state": "projected", "fence": 1, "format": 1, "_version": 1}
 	})
 	b.fillLedgerOf(accounts, n)
 }
@@ -78,7 +78,7 @@ func (b *agedBook) start(background bool) ledger {
 }
 
 // depositWithDeadlines submits deposits to so many accounts until work returns. Each must succeed within the guide's deadline.
-func (b *agedBook) depositWithDeadlines(lanes *Lanes, accounts int, every time.Duration, work func()) {
+func (b *agedBook) depositWithDeadlines(lanes submitter, accounts int, every time.Duration, work func()) {
 	working, stop := context.WithCancel(b.t.Context())
 	var callers sync.WaitGroup
 	var mu sync.Mutex

@@ -68,7 +68,7 @@ func TestSheetOfTheGuide(t *testing.T) {
 		service, err := b.Service(t.Context())
 		assert.Must(t, err)
 
-		assert.Must(t, serveLedger(t.Context(), service, b.id, 0, func(lanes *Lanes) {
+		assert.Must(t, serveLedger(t.Context(), service, b.id, 0, func(lanes *Wallets) {
 			for _, d := range []Deposit{{"a", "ann", 500, mayMorning}, {"b", "ann", -120, mayMorning.Add(75 * time.Second)}} {
 				assert.Must(t, assert.Err(lanes.Submit(t.Context(), d)))
 				time.Sleep(time.Minute)

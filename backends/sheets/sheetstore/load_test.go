@@ -22,7 +22,7 @@ var loadTime = flag.Duration("load", 5*time.Minute, "the virtual duration of Tes
 const accounts = 21
 
 // underQuota runs the example's program on a fake with Google's quota, on which each request takes 300 ms.
-func underQuota(t *testing.T, test func(*testing.T, book, *Lanes)) {
+func underQuota(t *testing.T, test func(*testing.T, book, *Wallets)) {
 	if testing.Short() {
 		t.Skip("makes hundreds of API calls")
 	}
@@ -33,7 +33,7 @@ func underQuota(t *testing.T, test func(*testing.T, book, *Lanes)) {
 		b := newBook(t, sheetstest.Options{TB: t, Quota: true, Faults: latency})
 		service, err := b.Service(t.Context())
 		assert.Must(t, err)
-		assert.Must(t, serveLedger(t.Context(), service, b.id, 0, func(lanes *Lanes) { test(t, b, lanes) }))
+		assert.Must(t, serveLedger(t.Context(), service, b.id, 0, func(lanes *Wallets) { test(t, b, lanes) }))
 	})
 }
 
@@ -42,7 +42,7 @@ func nthDeposit(i int) Deposit {
 }
 
 // submitSteadily submits n deposits at a fixed rate. Each must be projected, and be applied once.
-func submitSteadily(t *testing.T, b book, lanes *Lanes, n int, every time.Duration) {
+func submitSteadily(t *testing.T, b book, lanes *Wallets, n int, every time.Duration) {
 	took := make([]time.Duration, n)
 	together(n, func(i int) {
 		time.Sleep(time.Duration(i) * every)
@@ -67,14 +67,14 @@ func TestSteadyLoad(t *testing.T) {
 	t.Parallel()
 	for _, every := range []time.Duration{5 * time.Second, 2 * time.Second} {
 		t.Run(every.String(), func(t *testing.T) {
-			underQuota(t, func(t *testing.T, b book, lanes *Lanes) { submitSteadily(t, b, lanes, int(*loadTime/every), every) })
+			underQuota(t, func(t *testing.T, b book, lanes *Wallets) { submitSteadily(t, b, lanes, int(*loadTime/every), every) })
 		})
 	}
 }
 
 // Another program uses up the account's quota for three minutes, while impatient callers keep coming.
 func TestRecoveryAfterOverload(t *testing.T) {
-	underQuota(t, func(t *testing.T, b book, lanes *Lanes) {
+	underQuota(t, func(t *testing.T, b book, lanes *Wallets) {
 		const n, every = 90, 2 * time.Second
 		b.failAfter(3, sheetstest.None, sheetstest.TooManyRequests)
 		together(n, func(i int) {

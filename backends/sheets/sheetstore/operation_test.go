@@ -20,7 +20,7 @@ import (
 )
 
 func TestErrorsOfAPipelineNameAnOutage(t *testing.T) {
-	underQuota(t, func(t *testing.T, b book, lanes *Lanes) {
+	underQuota(t, func(t *testing.T, b book, lanes *Wallets) {
 		assert.Must(t, assert.Err(lanes.Submit(t.Context(), nthDeposit(0))))
 		b.failAfter(3, sheetstest.Unavailable, sheetstest.Unavailable)
 		defer b.SetFaults(nil)

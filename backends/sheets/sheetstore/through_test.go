@@ -106,8 +106,8 @@ func TestTooManyRowsTakeTwoSteps(t *testing.T) {
 	}
 	withBook(t, func(t *testing.T, b book) {
 		l := newLedger(b.engine(t), writeThrough)
-		withoutTime := func(balance int, d Deposit) (int, Row, error) { // With times, the rows would not fit the outbox's cell.
-			return deposit(balance, Deposit{ID: d.ID, Cents: d.Cents})
+		withoutTime := func(w Wallet, d Deposit) (Wallet, Row, error) { // With times, the rows would not fit the outbox's cell.
+			return deposit(w, Deposit{ID: d.ID, Cents: d.Cents})
 		}
 		l.write = outbox.New(func(d Deposit) string { return d.ID }, withoutTime, writeThrough)
 		l.mustProject(t, "a", numbered(501)...)
@@ -305,7 +305,7 @@ func TestLookupRejectsOnlyIDsThatNoRowCanHave(t *testing.T) {
 func TestLongIDInTheOutboxStaysADuplicate(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {
 		e, long := b.engine(t), strings.Repeat("x", 1000)
-		commit(t, e, "a", 0, fmt.Sprintf(`{"outbox":[{"id":%q,"row":{"ID":"","Balance":1}}],"version":1,"state":1}`, long))
+		commit(t, e, "a", 0, fmt.Sprintf(`{"outbox":[{"id":%q,"row":{"ID":"","Balance":1}}],"version":1,"state":{"Balance":1}}`, long))
 
 		outcomes, err := newLedger(e, writeThrough).call(t.Context(), "a", long, "new")
 		assert.Must(t, err)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
-	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -45,8 +44,6 @@ type Entry struct {
 
 func book(w Wallet, p Posting) (next Wallet, row Entry, rejection error) {
 	switch {
-	case p.ID == "":
-		return w, Entry{}, ErrNoID
 	case w.Unknown:
 		return w, Entry{}, ErrUnknown
 	case w.Balance+p.Cents < 0:
@@ -59,15 +56,14 @@ func book(w Wallet, p Posting) (next Wallet, row Entry, rejection error) {
 
 // Bank books postings. It is safe for concurrent use.
 type Bank struct {
-	pool   *pgxpool.Pool
-	engine durable.Engine
-	table  outbox.Table[Entry]
-	write  outbox.Pipeline[Wallet, Posting, Entry]
-	lanes  *ferry.Ferry[string, Posting, outbox.Outcome[Entry]]
+	pool    *pgxpool.Pool
+	engine  durable.Engine
+	table   outbox.Table[Entry]
+	write   outbox.Pipeline[Wallet, Posting, Entry]
+	wallets *outbox.Outbox[Wallet, Posting, Entry]
 }
 
-// Open returns a bank on the tables of schema.sql. config must have SharedKeys or WriteThrough, so that the constraints and
-// the triggers can refuse a posting before it is committed. No row then waits for a sweeper. Its Retry is replaced.
+// Open returns a bank on the tables of schema.sql. config can be empty, and its Retry is replaced.
 func Open(ctx context.Context, pool *pgxpool.Pool, db *postgres.DB, config outbox.Config) (*Bank, error) {
 	engine, err := postgres.OpenTable[Entry](ctx, db, "accounts", postgres.Table{Name: "entry", Key: "account", ID: "id"})
 	if err != nil {
@@ -79,8 +75,11 @@ func Open(ctx context.Context, pool *pgxpool.Pool, db *postgres.DB, config outbo
 	write := outbox.New(func(p Posting) string { return p.ID }, book, config)
 	write = startingFromAccounts(write, pool)
 
-	lanes := ferry.PerKey(ferry.Config{}, func(p Posting) string { return p.Account }, write.Provide(table).Call)
-	return &Bank{pool: pool, engine: engine, table: table, write: write, lanes: lanes}, nil
+	wallets, err := outbox.Open(write, table, func(p Posting) string { return p.Account }, outbox.Options{})
+	if err != nil {
+		return nil, err
+	}
+	return &Bank{pool: pool, engine: engine, table: table, write: write, wallets: wallets}, nil
 }
 
 // startingFromAccounts gives an account without a stored state the balance that the old code has left.
@@ -96,11 +95,15 @@ func startingFromAccounts[I, Row any](write outbox.Pipeline[Wallet, I, Row], poo
 }
 
 // Close waits for the postings that are in flight.
-func (b *Bank) Close(ctx context.Context) error { return b.lanes.Close(ctx) }
+func (b *Bank) Close(ctx context.Context) error { return b.wallets.Close(ctx) }
 
 // BookWithOutbox returns the balance after p. A duplicate gets its first answer, even if the old code has booked it.
 func (b *Bank) BookWithOutbox(ctx context.Context, p Posting) (balance int64, err error) {
-	outcome, err := b.lanes.Submit(ctx, p)
+	if p.ID == "" { // The outbox would refuse it too, but not with the error that callers of the old code expect.
+		return 0, ErrNoID
+	}
+
+	outcome, err := b.wallets.Submit(ctx, p)
 	if err != nil {
 		return 0, err
 	}

@@ -32,8 +32,9 @@ var (
 	reset        = blockUnder("### Resetting a test database")
 )
 
+// configs are for pipelines that are wired by hand. A bank adds what outbox.Open implies, and so can do without any of them.
 var configs = map[string]outbox.Config{
-	"shared":  {SharedKeys: true},
+	"shared":  {SharedKeys: true, CacheBytes: -1},
 	"through": {WriteThrough: true},
 	"cached":  {WriteThrough: true, CacheBytes: 1 << 20},
 }
@@ -99,7 +100,7 @@ func blockUnder(heading string) string {
 	return block
 }
 
-// open returns a bank with a pool of its own, as another process has.
+// open returns a bank with a pool of its own, as another process has. Its outbox.Config is empty unless config names one of configs.
 func (d database) open(config string) *Bank {
 	pool := connect(d.t, d.address)
 	db := assert.Value(postgres.Open(d.t.Context(), pool, postgres.Config{}))

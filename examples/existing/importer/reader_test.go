@@ -42,16 +42,16 @@ func read(ctx context.Context) {
 	pool := assert.Value(pgxpool.New(ctx, *database))
 	db := assert.Value(postgres.Open(ctx, pool, postgres.Config{}))
 	engine := assert.Value(postgres.OpenTable[Entry](ctx, db, "wallets", postgres.Table{Name: "entry", Key: "account", ID: "id"}))
-	call := Write.Provide(outbox.OnEngine[Entry](engine)).Call
+	table := outbox.OnEngine[Entry](engine)
 
 	observer := ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, err error) {
 		if err != nil && !failure.IsPermanent(err) {
 			report("outage", b.Size)
 		}
 	}}
-	lanes := ferry.PerKey(ferry.Config{Observer: observer}, accountOf, call)
+	wallets := assert.Value(outbox.Open(Write, table, accountOf, outbox.Options{Lanes: ferry.Config{Observer: observer}}))
 
-	assert.PanicOn(Run(ctx, lanes, &generated{next: *offset}))
+	assert.PanicOn(Run(ctx, wallets, &generated{next: *offset}))
 }
 
 const (

@@ -6,7 +6,6 @@ import (
 	"io"
 	"testing"
 
-	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 )
@@ -45,7 +44,7 @@ func (p *partition) SaveOffset(context.Context) error {
 }
 
 // withDeposits returns lanes whose step rejects withdrawals, and a function that reads the balance of the account "1".
-func withDeposits(t *testing.T) (lanes Lanes, balance func() int64) {
+func withDeposits(t *testing.T) (lanes submitter, balance func() int64) {
 	deposit := func(w Wallet, line Line) (Wallet, Entry, error) {
 		if line.Cents < 0 {
 			return w, Entry{}, errNegative
@@ -55,9 +54,9 @@ func withDeposits(t *testing.T) (lanes Lanes, balance func() int64) {
 	write := outbox.New(func(line Line) string { return line.ID }, deposit, outbox.Config{})
 	table := outbox.InMemory[Entry]()
 
-	lanes = ferry.PerKey(ferry.Config{}, accountOf, write.Provide(table).Call)
-	t.Cleanup(func() { assert.NoError(t, lanes.Close(context.Background())) })
-	return lanes, func() int64 { return assert.Value(write.Fold.Read(table, t.Context(), "1")).State.Balance }
+	wallets := assert.Value(outbox.Open(write, table, accountOf, outbox.Options{}))
+	t.Cleanup(func() { assert.NoError(t, wallets.Close(context.Background())) })
+	return wallets, func() int64 { return assert.Value(wallets.State(t.Context(), "1")).Balance }
 }
 
 func TestARejectedLineIsSetAside(t *testing.T) {

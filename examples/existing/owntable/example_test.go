@@ -3,7 +3,6 @@ package owntable
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -13,7 +12,7 @@ import (
 )
 
 func Example() {
-	ctx, stop := context.WithCancel(context.Background())
+	ctx := context.Background()
 	table := must(Open(ctx, must(pgxpool.ParseConfig(testDatabase))))
 	defer table.Close()
 
@@ -21,15 +20,10 @@ func Example() {
 	defer shared.Close()
 	store := outbox.Atomic(table, shared.Commit) // Without shared.go, pass table.Commit.
 
-	var sweeping sync.WaitGroup
-	sweeping.Go(func() { outbox.NewSweeper(Write, store).Run(ctx) })
-	defer sweeping.Wait()
-	defer stop()
-
 	// With StallAfter, callers get an answer before their deadline while the lines are locked.
-	config := ferry.Config{StallAfter: 100 * time.Millisecond}
-	lanes := ferry.PerKey(config, func(p Posting) string { return p.Account }, Write.Provide(store).Call)
-	defer lanes.Close(ctx)
+	options := outbox.Options{Lanes: ferry.Config{StallAfter: 100 * time.Millisecond}}
+	accounts := must(outbox.Open(Write, store, func(p Posting) string { return p.Account }, options))
+	defer accounts.Close(ctx)
 
 	for _, p := range []Posting{
 		{Account: "ann", ID: "p1", At: time.Now(), Cents: 5000},
@@ -39,7 +33,7 @@ func Example() {
 		{Account: "bob", ID: "p4", At: time.Now(), Cents: -700},
 		{Account: "bob", ID: "p5", At: time.Now(), Cents: -700},
 	} {
-		result := must(lanes.Submit(ctx, p)).Result
+		result := must(accounts.Submit(ctx, p)).Result
 		fmt.Println(p.ID, result.Row.Balance, result.Duplicate, result.Rejection)
 	}
 

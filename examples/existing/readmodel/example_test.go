@@ -3,31 +3,24 @@ package readmodel
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
-	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/outbox"
 )
 
 func Example() {
-	ctx, stop := context.WithCancel(context.Background())
+	ctx := context.Background()
 	table := NewTable(db.Kind("accounts"), pool) // db is from postgres.Open, on the same pool.
 
-	var sweeping sync.WaitGroup
-	sweeping.Go(func() { outbox.NewSweeper(Write, table).Run(ctx) })
-	defer sweeping.Wait()
-	defer stop()
-
-	lanes := ferry.PerKey(ferry.Config{}, func(p Posting) string { return p.Account }, Write.Provide(table).Call)
-	defer lanes.Close(ctx)
+	accounts := must(outbox.Open(Write, table, func(p Posting) string { return p.Account }, outbox.Options{}))
+	defer accounts.Close(ctx)
 
 	for _, p := range []Posting{
 		{Account: "ann", ID: "p1", At: time.Now(), Cents: 5000, Memo: "salary"},
 		{Account: "ann", ID: "p2", At: time.Now(), Cents: -1200, Memo: "rent"},
-		{Account: "ann", At: time.Now(), Cents: 700},
+		{Account: "ann", ID: "p3", At: time.Now(), Cents: -7000, Memo: "car"},
 	} {
-		if rejection := must(lanes.Submit(ctx, p)).Result.Rejection; rejection != nil {
+		if rejection := must(accounts.Submit(ctx, p)).Result.Rejection; rejection != nil {
 			fmt.Println("rejected:", rejection)
 		}
 	}
@@ -40,7 +33,7 @@ func Example() {
 	err := pool.QueryRow(ctx, `SELECT -sum(cents) FROM line WHERE cents < 0 AND booked_at > now() - interval '1 day'`).Scan(&spent)
 	fmt.Println("spent:", spent, err)
 	// Output:
-	// rejected: the posting has no ID
+	// rejected: insufficient funds
 	// 1 p1 salary 5000
 	// 2 p2 rent 3800
 	// spent: 1200 <nil>
