@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -82,8 +83,9 @@ func (e engine) JoinRound(
 func (e engine) joinRound(
 	ctx context.Context, table *rowTable, key string, ids []string, conflicted bool, wait time.Duration,
 ) hint.Place[backends.Fence, durable.StoredRecord, durable.StoredRow] {
-	if e.config.MaxViewConns < 2 {
-		return nil // A waiting round would take the only slot.
+	if !e.HasRounds() {
+		e.warnOfSmallPool(ctx)
+		return nil
 	}
 	read := recordRead{storeKey: storeKey{e.kind, key}, ids: ids}
 	if e.checkWrite(key, 0, ids) != nil || read.size() > maxPlaceBytes {
@@ -105,6 +107,15 @@ func (e engine) joinRound(
 			return nil
 		}
 	}
+}
+
+// warnOfSmallPool warns once per DB. [Open] cannot do so, because a small pool is enough for a program that asks for no round.
+func (d *DB) warnOfSmallPool(ctx context.Context) {
+	d.smallPool.Do(func() {
+		slog.WarnContext(ctx, "postgres: the pool is too small for outbox.Open and SharedKeys, so processes do not queue for a key "+
+			"and the cache is off; give the pool at least three connections, and do not set Config.MaxViewConns to 1",
+			"pool_size", d.pool.Stat().MaxConns(), "max_view_conns", d.config.MaxViewConns)
+	})
 }
 
 // enqueue returns a place in the next round of queue.

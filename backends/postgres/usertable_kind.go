@@ -102,7 +102,11 @@ func (e engine) claimFor(ctx context.Context, table string) error {
 		return err
 	}
 
-	if tableOfClaim(stored.Body) != table {
+	if previous := tableOfClaim(stored.Body); previous != table {
+		if stored.Fence != 0 {
+			e.warnIfOtherTable(ctx, previous, table)
+		}
+
 		body, _ := json.Marshal(claim{table})
 		_, err = claims.commitStored(ctx, e.kind, stored.Fence, durable.StoredRecord{Body: body})
 		if err != nil && !failure.IsConflict(err) { // Another process has been faster.

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"log"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +24,16 @@ func loggedDuring(f func()) string {
 
 	f()
 	return text.String()
+}
+
+// wantOneWarning checks that logged is a single warning, with all of parts.
+func wantOneWarning(t *testing.T, logged string, parts ...string) {
+	t.Helper()
+
+	if strings.Count(logged, "\n") != 1 || !strings.Contains(logged, "level=WARN") {
+		t.Errorf("got the log %q, want one warning", logged)
+	}
+	assert.Contains(t, logged, parts...)
 }
 
 const olderMovement = "INSERT INTO SCHEMA.movement VALUES ('k', 'old', 0, now(), 1);"
@@ -78,7 +89,12 @@ func TestTableWarnsOnceOfAZeroOverADefault(t *testing.T) {
 			})
 		}
 
-		assert.Equal(t, loggedDuring(func() { process.book(config, key, "a") }), "")
+		first := loggedDuring(func() { process.book(config, key, "a") })
+		if key == "two steps" {
+			wantOneWarning(t, first, twoStepsWarning)
+		} else {
+			assert.Equal(t, first, "")
+		}
 		assert.Contains(t, bookWithoutTime("b"), "WARN", "overwrites the default", "column=at")
 
 		s.run("ALTER TABLE SCHEMA.movement ALTER number TYPE bigint")
