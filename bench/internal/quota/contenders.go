@@ -3,6 +3,7 @@ package quota
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -120,8 +121,20 @@ func startOutbox(c *client, config ferry.Config) process {
 	step := func(count int, _ input) (int, row, error) { return count + 1, row{count}, nil }
 	write := outbox.New(idOf, step, outbox.Config{})
 
-	lanes := ferry.PerKey(config, keyOf, write.Provide(c).Call)
-	return withSweeper(lanes, outbox.NewSweeper(write, outbox.Table[row](c)))
+	// Some loads fail calls on purpose, and the tally counts those.
+	counters, err := outbox.Open(write, c, keyOf, outbox.Options{Lanes: config, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		panic(err) // Only a wrong argument fails it.
+	}
+	return process{reportingRows(counters.Submit), func() error { return counters.Close(context.Background()) }}
+}
+
+// reportingRows adapts the Submit of a pipeline with rows to a [process].
+func reportingRows[O any](submit func(context.Context, input) (projected.Outcome[error, O], error)) func(context.Context, input) (bool, error) {
+	return func(ctx context.Context, in input) (bool, error) {
+		outcome, err := submit(ctx, in)
+		return outcome.Status == projected.Projected, err
+	}
 }
 
 // withSweeper returns the process of lanes, in which sweeper runs.
@@ -133,10 +146,7 @@ func withSweeper[O any](
 	sweeping.Go(func() { sweeper.Run(ctx) })
 
 	return process{
-		submit: func(ctx context.Context, in input) (bool, error) {
-			outcome, err := lanes.Submit(ctx, in)
-			return outcome.Status == projected.Projected, err
-		},
+		submit: reportingRows(lanes.Submit),
 		close: func() error {
 			err := lanes.Close(context.Background())
 			stop()
