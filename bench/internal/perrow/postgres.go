@@ -2,7 +2,7 @@ package perrow
 
 import (
 	"fmt"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/chart"
@@ -13,36 +13,26 @@ import (
 
 const onLoopback = "PostgreSQL on loopback"
 
-// Postgres compares postgres.OpenTable with both baselines, in one process and in three. The program must call [ServeIfReplica].
+// Postgres compares outbox.Open on postgres.OpenTable with both baselines, and with two configurations that are wired by hand.
+// The program must call [ServeIfReplica].
 var Postgres = suite.Section{
-	Name: "postgresql", Rounds: 5, Window: load.Window{Warm: 150 * time.Millisecond, Measure: 600 * time.Millisecond},
+	Name: "postgresql", Rounds: 7, Window: load.Window{Warm: 150 * time.Millisecond, Measure: 600 * time.Millisecond},
 	Summary: summarizePostgres, Chart: drawPostgres,
 	Suites: []suite.Suite{
 		replicaSuite("postgres", onLoopback, checkingHost(0),
 			typedLoad(1, 64, 1), typedLoad(1, 64, 20), typedLoad(1, 64, 2000), typedLoad(1, 8, 2000), typedLoad(1, 1, 20),
-			typedLoad(3, 64, 20), typedLoad(3, 64, 2000)),
+			typedLoad(2, 64, 20), typedLoad(3, 64, 20), typedLoad(3, 64, 2000)),
 		replicaSuite("postgres-1ms", "PostgreSQL at 1 ms", checkingHost(time.Millisecond),
 			typedLoad(1, 8, 2000), typedLoad(1, 1, 20), typedLoad(3, 64, 20)),
 	},
 }
 
-var chartedLoads = []replicaLoad{
-	typedLoad(1, 64, 1), typedLoad(1, 64, 2000), typedLoad(1, 8, 2000),
-	typedLoad(1, 1, 20), typedLoad(3, 64, 20), typedLoad(3, 64, 2000),
-}
-
-// typedLoad has the cache only for a single process, as the manual advises.
 func typedLoad(processes, callers, keys int) replicaLoad {
-	contenders := []string{oneStatement, transaction, sharedKeys}
-	if processes == 1 {
-		contenders = append(contenders, cached)
-	}
-
 	name := fmt.Sprintf("%s: %s on %s",
 		counted(processes, "process", "processes"), counted(callers, "caller", "callers"), counted(keys, "key", "keys"))
 
 	l := replicaLoad{name: name, callers: callers, keys: keys}
-	for _, contender := range contenders {
+	for _, contender := range []string{oneStatement, transaction, opened, sharedKeys, cached} {
 		l.deployments = append(l.deployments, deployment{name: contender, contender: contender, processes: processes})
 	}
 	return l
@@ -61,24 +51,33 @@ func summarizePostgres(t *report.Tables, r suite.Result) {
 		}
 		row.Set(c, cell)
 	}
+
+	if r.Samples[opened] != nil && r.Samples[sharedKeys] != nil && r.Samples[cached] != nil {
+		row.Set("Open/better", fmt.Sprintf("%vx", r.RatioTo(opened, betterByHand(r))))
+	}
 }
 
-func drawPostgres(results []suite.Result) []byte {
-	var panels []suite.Result
-	for _, r := range results {
-		charted := slices.ContainsFunc(chartedLoads, func(l replicaLoad) bool { return l.name == r.Workload })
-		if charted && r.Database == onLoopback {
-			panels = append(panels, r)
-		}
+func betterByHand(r suite.Result) string {
+	if r.Rate(cached).Median() > r.Rate(sharedKeys).Median() {
+		return cached
 	}
+	return sharedKeys
+}
 
-	rates := chart.Chart{
-		Title:      "Entries per second on a local PostgreSQL",
-		Ours:       []string{sharedKeys, cached},
-		Labels:     map[string]string{oneStatement: "one statement"},
-		LabelWidth: 104,
-		Heading:    func(r suite.Result) string { return r.Workload },
-		OneScale:   true,
+// drawPostgres divides the published rates, so that a reader can check the chart against the table.
+func drawPostgres(results []suite.Result) []byte {
+	var groups []chart.Group
+	for _, r := range results {
+		if r.Database != onLoopback {
+			continue
+		}
+
+		processes, callers, _ := strings.Cut(r.Workload, ": ")
+		rate := r.Rate(opened).Median()
+		groups = append(groups, chart.Group{Heading: callers, Detail: "in " + processes, Bars: [2]chart.Bar{
+			{Label: "goferry vs. a transaction", Ratio: rate / r.Rate(transaction).Median()},
+			{Label: "goferry vs. one statement", Ratio: rate / r.Rate(oneStatement).Median()},
+		}})
 	}
-	return rates.Draw(panels)
+	return chart.Ratios("Throughput on a local PostgreSQL, relative to plain SQL for each input", groups)
 }

@@ -10,40 +10,48 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-func resultWithRates(database string, l replicaLoad, ofStatement, ofSharedKeys float64) suite.Result {
-	return suite.Result{
-		Database:   database,
-		Workload:   l.name,
-		Contenders: []string{oneStatement, sharedKeys},
-		Samples: map[string][]load.Sample{
-			oneStatement: {{PerSecond: ofStatement, Counts: map[string]float64{suite.PoolSize: 4}}},
-			sharedKeys:   {{PerSecond: ofSharedKeys}},
-		},
+func resultWithRates(database string, rates map[string]float64) suite.Result {
+	r := suite.Result{Database: database, Workload: typedLoad(2, 64, 20).name, Samples: map[string][]load.Sample{}}
+	for contender, rate := range rates {
+		r.Contenders = append(r.Contenders, contender)
+		r.Samples[contender] = []load.Sample{{PerSecond: rate, Counts: map[string]float64{suite.PoolSize: 4}}}
+	}
+	return r
+}
+
+func TestTheTableComparesOpenWithTheBetterConfiguration(t *testing.T) {
+	t.Parallel()
+	for _, rates := range []map[string]float64{
+		{oneStatement: 310, opened: 900, sharedKeys: 1000, cached: 500},
+		{oneStatement: 310, opened: 900, sharedKeys: 500, cached: 1000},
+	} {
+		var tables report.Tables
+		Postgres.Summary(&tables, resultWithRates(onLoopback, rates))
+		assert.Contains(t, tables.String(), "310 [4] |", "900 |", "0.90x |")
 	}
 }
 
-func TestTheChartHasTheRatesOfTheTableOnOneScale(t *testing.T) {
+func TestTheChartHasGainsAndLossesOnOneAxis(t *testing.T) {
 	t.Parallel()
-	fast := resultWithRates(onLoopback, chartedLoads[0], 310, 1550)
-	slow := resultWithRates(onLoopback, chartedLoads[1], 310, 100)
-	remote := resultWithRates("PostgreSQL at 1 ms", chartedLoads[0], 9000, 9000)
-
-	var tables report.Tables
-	Postgres.Summary(&tables, fast)
-	assert.Contains(t, tables.String(), "310 [4] |", "1550 |")
+	rates := map[string]float64{oneStatement: 800, transaction: 100, opened: 400}
+	results := []suite.Result{resultWithRates(onLoopback, rates), resultWithRates("PostgreSQL at 1 ms", rates)}
 
 	type rectangle struct {
+		X     int `xml:"x,attr"`
 		Width int `xml:"width,attr"`
 	}
 	var svg struct {
 		Texts      []string    `xml:"text"`
 		Rectangles []rectangle `xml:"rect"`
 	}
-	assert.Must(t, xml.Unmarshal(Postgres.Chart([]suite.Result{fast, slow, remote}), &svg))
+	assert.Must(t, xml.Unmarshal(Postgres.Chart(results), &svg))
 
 	assert.EqualSlices(t, svg.Texts[2:], []string{
-		fast.Workload, "one statement", "310", sharedKeys, "1550",
-		slow.Workload, "one statement", "310", sharedKeys, "100",
+		"0.5x", "1x", "2x", "4x",
+		"64 callers on 20 keys", "in 2 processes", "goferry vs. a transaction", "4.0x", "goferry vs. one statement", "0.50x",
 	})
-	assert.EqualSlices(t, svg.Rectangles[1:], []rectangle{{31}, {155}, {31}, {10}})
+
+	gain, loss := svg.Rectangles[1], svg.Rectangles[2]
+	assert.Equal(t, loss.X+loss.Width, gain.X)
+	assert.Equal(t, gain.Width, 2*loss.Width)
 }

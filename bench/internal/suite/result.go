@@ -44,9 +44,12 @@ func (r Result) Rate(contender string) Rounds {
 }
 
 // Ratio returns a contender's throughput relative to that of the baseline in the same round.
-func (r Result) Ratio(contender string) Rounds {
+func (r Result) Ratio(contender string) Rounds { return r.RatioTo(contender, r.Contenders[0]) }
+
+// RatioTo returns a contender's throughput relative to that of other in the same round.
+func (r Result) RatioTo(contender, other string) Rounds {
 	ratios := r.Rate(contender)
-	for round, baseline := range r.Rate(r.Contenders[0]) {
+	for round, baseline := range r.Rate(other) {
 		ratios[round] /= baseline
 	}
 	return ratios
