@@ -62,7 +62,7 @@ func TestTableAndChartShowAPeerThatWins(t *testing.T) {
 
 	var tables report.Tables
 	section.Summary(&tables, r)
-	if want := "| load on loopback | 100 (1000) | **500** (1.00) |"; !strings.Contains(tables.String(), want) {
+	if want := "| load on loopback | 100 (1000) | 500 (1.00) |"; !strings.Contains(tables.String(), want) {
 		t.Errorf("got %s, want the row %s", &tables, want)
 	}
 

@@ -102,7 +102,7 @@ func summarizeSustained(t *report.Tables, r suite.Result) {
 	}
 }
 
-// summarize makes a table of throughput, with the highest of each row in bold, and a table of costs.
+// summarize makes a table of throughput and a table of costs.
 func (c *comparison) summarize(t *report.Tables, r suite.Result) {
 	workload, network := splitNetwork(r.Workload)
 	rates := t.Row("postings/s", workload+network)
@@ -115,11 +115,7 @@ func (c *comparison) summarize(t *report.Tables, r suite.Result) {
 			continue
 		}
 
-		rate := r.Rate(name).String()
-		if r.Rate(name).Median() == r.HighestRate() {
-			rate = "**" + rate + "**"
-		}
-		rates.Set(name, fmt.Sprintf("%s (%v)%s", rate, r.P99(name), errorsOf(r, name)))
+		rates.Set(name, fmt.Sprintf("%v (%v)%s", r.Rate(name), r.P99(name), errorsOf(r, name)))
 		if network == remoteSuffix {
 			t.Row(costs, "WAL bytes, "+workload).Set(name, r.Count(name, "bytes"))
 		}
