@@ -7,8 +7,8 @@ import (
 
 // The layout of [Ratios], in pixels.
 const (
-	labelsLeft  = 190
-	axisLeft    = 400
+	labelsLeft  = 210
+	axisLeft    = 430
 	perDoubling = 72
 	groupGap    = 12
 )
