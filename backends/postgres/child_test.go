@@ -32,6 +32,10 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"table in two steps":     connecting(tableKits["table in two steps"].writeForever),
 	"table with a cache":     connecting(tableKits["table with a cache"].writeForever),
 	"table with shared keys": connecting(tableKits["table with shared keys"].writeForever),
+	"table as under Open":    connecting(tableKits["table as under Open"].writeForever),
+
+	"Open on a kind":  connecting(receiptStores["kind"].payForever),
+	"Open on a table": connecting(receiptStores["table"].payForever),
 }
 
 // child returns a command that runs one of children in another process.

@@ -73,6 +73,11 @@ func TestPooler(t *testing.T) {
 				commitsWhileRowsAreLocked(t, fleet[0].db, sharedKeys)
 				assert.Equal(t, runFleet(t, 10, fleet...), 0)
 			})
+			t.Run("outbox.Open", func(t *testing.T) {
+				onEachStore(t, func(t *testing.T, storeOf receiptsOf) {
+					scalesOut(t, schema[*receiptStore]{of: storeOf, config: newSchema(t), server: pooler, set: set})
+				})
+			})
 			t.Run("typed tables", func(t *testing.T) {
 				t.Parallel()
 				tablesShareAPool(t, pooler.ConnString("postgres")+" pool_max_conns=4", set)

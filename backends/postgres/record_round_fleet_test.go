@@ -32,8 +32,15 @@ type accountRecord = outbox.Record[outboxtest.Account, outboxtest.Receipt]
 type replica struct {
 	db    *postgres.DB
 	store *receiptStore
-	lanes *ferry.Ferry[string, outboxtest.Payment, outbox.Outcome[outboxtest.Receipt]]
+	lanes submitter[outboxtest.Payment, outboxtest.Receipt]
 }
+
+// submitter is a ferry, or a result of [outbox.Open].
+type submitter[I, Row any] interface {
+	Submit(ctx context.Context, input I) (outbox.Outcome[Row], error)
+}
+
+func keyOfPayment(p outboxtest.Payment) string { return fmt.Sprint(p.Call) }
 
 // newReplica returns a replica whose batches take stepTime between their read and their write.
 func newReplica(t *testing.T, db *postgres.DB, config outbox.Config, stepTime time.Duration) *replica {
@@ -41,17 +48,19 @@ func newReplica(t *testing.T, db *postgres.DB, config outbox.Config, stepTime ti
 }
 
 func newReplicaOn(t *testing.T, db *postgres.DB, store *receiptStore, config outbox.Config, stepTime time.Duration) *replica {
-	write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, config)
+	lanes := ferry.PerKey(ferry.Config{}, keyOfPayment, slowPayments(config, stepTime).Provide(store).Call)
+	t.Cleanup(func() { assert.NoError(t, lanes.Close(context.Background())) })
+	return &replica{db, store, lanes}
+}
+
+func slowPayments(config outbox.Config, stepTime time.Duration) paymentPipeline {
+	write := paymentsWith(config)
 	commit := write.Fold.Write
 	write.Fold.Write = func(table receiptTable, ctx context.Context, key string, read, next accountRecord) (accountRecord, error) {
 		time.Sleep(stepTime) // The server's locks know only real time.
 		return commit(table, ctx, key, read, next)
 	}
-
-	keyOf := func(p outboxtest.Payment) string { return fmt.Sprint(p.Call) }
-	lanes := ferry.PerKey(ferry.Config{}, keyOf, write.Provide(store).Call)
-	t.Cleanup(func() { assert.NoError(t, lanes.Close(context.Background())) })
-	return &replica{db, store, lanes}
+	return write
 }
 
 // withPoolOfFour opens a DB with the pool that pgx gives a machine of up to four cores.

@@ -19,6 +19,9 @@ import (
 
 var sharedKeys = outbox.Config{SharedKeys: true}
 
+// sharedAndCached is what [outbox.Open] implies. The kits need it, because they drive a pipeline.
+var sharedAndCached = outbox.Config{SharedKeys: true, CacheBytes: 16 << 20}
+
 func writeSharedReceipts(db *postgres.DB) error {
 	store := newReceipts(db)
 	return sim.ForOutbox(func(*testing.T) *receiptStore { return store }, sharedKeys, outboxtest.ReceiptOf).WriteForever(store)
@@ -31,6 +34,7 @@ func TestSharedKeysKit(t *testing.T) {
 	}
 	testOutboxKit(t, sharedKeys, newReceipts, "serve and write shared")
 	t.Run("step", func(t *testing.T) { outboxtest.StepKit(t, sharedKeys, newDB(t, nil).Kind("steps")) })
+	t.Run("step with a cache", func(t *testing.T) { outboxtest.StepKit(t, sharedAndCached, newDB(t, nil).Kind("steps")) })
 }
 
 // In virtual time, no step is late.
@@ -43,8 +47,8 @@ func TestRoundTripsOfSharedKeys(t *testing.T) {
 	}{
 		{sharedKeys, 3, "[2 2 2 2]"}, // The last is the ROLLBACK.
 		{outbox.Config{SharedKeys: true, Window: 5}, 3, "[2 2 2 2]"},
-		{outbox.Config{SharedKeys: true, CacheBytes: 1 << 20}, 3, "[2 2 2 2]"},
-		{sharedKeys, 2, "[3 3 3 1]"}, // Without a round, the connection prepares each write once.
+		{outbox.Config{SharedKeys: true, CacheBytes: 1 << 20}, 3, "[2 2 2 3]"}, // The connection prepares each cached write once.
+		{sharedKeys, 2, "[3 3 3 1]"},                                           // Without a round, the connection prepares each write once.
 		{writeThrough, 3, "[3 3 3 1]"},
 	}
 	for _, test := range tests {

@@ -177,21 +177,34 @@ func TestACachedRecordDoesNotOutliveItsKey(t *testing.T) {
 	assert.Equal(t, payCached(t, first, "f"), 3)
 }
 
-// The new primary lacks the cached record, and gives its stored fence to another.
 func TestACachedRecordDoesNotOutliveAFailover(t *testing.T) {
 	t.Parallel()
+	forgetsLostRecord(t, func(db *postgres.DB) payFunc {
+		store := newReceipts(db)
+		return func(ids ...string) int { return payCached(t, store, ids...) }
+	})
+}
+
+// payFunc submits inputs to one key, and returns the number that the last has among the key's entries.
+type payFunc func(ids ...string) int
+
+// forgetsLostRecord fails over to a primary that lacks the cached record, and gives its stored fence to another.
+func forgetsLostRecord(t *testing.T, newWriter func(*postgres.DB) payFunc) {
 	c := newCluster(t)
 	db := open(t, c.pool, postgres.Config{})
-	own := newReceipts(db)
-	payCached(t, own, "kept")
+	own := newWriter(db)
+	own("kept")
 
 	c.detach()
-	payCached(t, own, "lost", "lost too")
+	own("lost", "lost too")
+
+	// A kind of OpenTable also has an older record, which is its claim.
+	const newestFence = "SELECT max(fence) FROM SCHEMA.record"
 	var lostFence int64
-	assert.Must(t, c.pool.QueryRow(t.Context(), db.In("SELECT fence FROM SCHEMA.record")).Scan(&lostFence))
+	assert.Must(t, c.pool.QueryRow(t.Context(), db.In(newestFence)).Scan(&lostFence))
 
 	c.promote()
-	assert.Equal(t, payCached(t, newReceipts(db), "other"), 2)
-	assert.Value(c.pool.Exec(t.Context(), db.In("UPDATE SCHEMA.record SET fence = $1"), lostFence))
-	assert.Equal(t, payCached(t, own, "next"), 3)
+	assert.Equal(t, newWriter(db)("other"), 2)
+	assert.Value(c.pool.Exec(t.Context(), db.In("UPDATE SCHEMA.record SET fence = $1 WHERE fence = ("+newestFence+")"), lostFence))
+	assert.Equal(t, own("next"), 3)
 }

@@ -65,9 +65,11 @@ func withoutRetries(config outbox.Config) outbox.Config {
 
 func (s stockTable) pendingKeys() int64 { return assert.Value(s.engine.Lag(s.t.Context())).Pending }
 
+func keyOfMovement(m movement) string { return m.ID[:1] }
+
 // lanesByID returns a ferry in which the first byte of an ID is its key.
 func (s stockTable) lanesByID(config outbox.Config) *ferry.Ferry[string, movement, outbox.Outcome[movement]] {
-	lanes := ferry.PerKey(ferry.Config{}, func(m movement) string { return m.ID[:1] }, movementsWith(config).Provide(s.store).Call)
+	lanes := ferry.PerKey(ferry.Config{}, keyOfMovement, movementsWith(config).Provide(s.store).Call)
 	s.t.Cleanup(func() { assert.NoError(s.t, lanes.Close(context.Background())) })
 	return lanes
 }
@@ -106,27 +108,36 @@ func TestL190ABadInputFailsAlone(t *testing.T) {
 	t.Parallel()
 	for name, config := range judgingConfigs {
 		t.Run(name, func(t *testing.T) {
-			const keys = 4
 			s := newStockTable(t, movementsByTime+movementGuards, nil)
-			lanes := s.lanesByID(config)
-
-			var callers sync.WaitGroup
-			for key := range keys {
-				for _, bad := range badMovements() {
-					bad.ID = fmt.Sprint(key, bad.ID)
-					callers.Go(func() {
-						if _, err := lanes.Submit(t.Context(), bad); !failure.IsBadInput(err) {
-							t.Errorf("%s: got %v, want a bad input", bad.ID, err)
-						}
-					})
-					callers.Go(func() { assert.NoError(t, assert.Err(lanes.Submit(t.Context(), movementOf(bad.ID+", good")))) })
-				}
-			}
-			callers.Wait()
-
-			s.wantNumbered(keys * len(badMovements()))
+			s.wantBadInputsToFailAlone(s.lanesByID(config))
 		})
 	}
+
+	t.Run("outbox.Open", func(t *testing.T) {
+		s := newStockTable(t, movementsByTime+movementGuards, nil)
+		s.wantBadInputsToFailAlone(openOutbox(t, movementsWith(outbox.Config{}), s.store, keyOfMovement))
+	})
+}
+
+func (s stockTable) wantBadInputsToFailAlone(lanes submitter[movement, movement]) {
+	const keys = 4
+	t := s.t
+
+	var callers sync.WaitGroup
+	for key := range keys {
+		for _, bad := range badMovements() {
+			bad.ID = fmt.Sprint(key, bad.ID)
+			callers.Go(func() {
+				if _, err := lanes.Submit(t.Context(), bad); !failure.IsBadInput(err) {
+					t.Errorf("%s: got %v, want a bad input", bad.ID, err)
+				}
+			})
+			callers.Go(func() { assert.NoError(t, assert.Err(lanes.Submit(t.Context(), movementOf(bad.ID+", good")))) })
+		}
+	}
+	callers.Wait()
+
+	s.wantNumbered(keys * len(badMovements()))
 }
 
 // A process without WriteThrough has left a row waiting.

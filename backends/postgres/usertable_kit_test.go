@@ -56,6 +56,7 @@ var tableKits = map[string]tableKit{
 	"table in two steps":     {definition: tableKitPlain},
 	"table with a cache":     {config: outboxtest.Cached, definition: tableKitByTime, key: numberedUUID},
 	"table with shared keys": {config: sharedKeys, definition: tableKitPlain},
+	"table as under Open":    {config: sharedAndCached, definition: tableKitPlain},
 }
 
 func numberedUUID(n int) string { return fmt.Sprintf("abcdef00-0000-4000-8000-%012d", n) }

@@ -92,6 +92,7 @@ func TestTableRoundTripsPerBatch(t *testing.T) {
 		{writeThrough, []int64{2, 2, 2, 1}},
 		{outboxtest.Cached, []int64{2, 1, 1, 2}},
 		{sharedKeys, []int64{2, 2, 2, 2}},
+		{sharedAndCached, []int64{2, 1, 1, 3}},
 	}
 	for _, test := range tests {
 		config := newSchema(t)

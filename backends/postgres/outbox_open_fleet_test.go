@@ -1,0 +1,152 @@
+package postgres_test
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/released"
+	"github.com/goferry/goferry/outbox"
+)
+
+// These tests check outbox.Open in replicas that write the same keys.
+
+// scalesOut lets two replicas join one whose cache is warm, and leave it again. No call may fail.
+func scalesOut(t *testing.T, s schema[*receiptStore]) {
+	load := newPaymentLoad(t)
+	first := load.start("first", s.open(t))
+	second := load.start("second", s.open(t))
+	third := load.start("third", s.open(t))
+	first.awaitProgress()
+
+	second.stop()
+	third.stop()
+	first.awaitProgress()
+	first.stop()
+
+	assert.Equal(t, load.failures.Load(), 0)
+	load.verify(s.open(t))
+}
+
+func TestOpenOutboxScalesOut(t *testing.T) {
+	onEachStore(t, func(t *testing.T, storeOf receiptsOf) { scalesOut(t, storeOf.inNewSchema(t)) })
+}
+
+// Three replicas get each payment at the same time.
+func TestOpenOutboxAppliesRacingDuplicatesOnce(t *testing.T) {
+	const perKey = 15
+
+	onEachStore(t, func(t *testing.T, storeOf receiptsOf) {
+		load, s := newPaymentLoad(t), storeOf.inNewSchema(t)
+		fleet := []*paymentOutbox{openPayments(t, s.open(t)), openPayments(t, s.open(t)), openPayments(t, s.open(t))}
+
+		var applied atomic.Int64
+		pay := func(payments *paymentOutbox, payment outboxtest.Payment) {
+			outcome, err := payments.Submit(t.Context(), payment)
+			assert.NoError(t, err)
+
+			load.acknowledge(outcome.Result.Row)
+			if !outcome.Result.Duplicate {
+				applied.Add(1)
+			}
+		}
+
+		for id := range perKey {
+			var callers sync.WaitGroup
+			for key := range fleetKeys {
+				for _, payments := range fleet {
+					callers.Go(func() { pay(payments, outboxtest.Payment{ID: fmt.Sprint(id), Cents: 1, Call: key}) })
+				}
+			}
+			callers.Wait()
+		}
+
+		assert.Equal(t, applied.Load(), perKey*fleetKeys)
+		load.verify(s.open(t))
+	})
+}
+
+// L189: the quick replica's commits skip their reads, but not the queue for the key.
+func TestOpenOutboxWithAWarmCacheStarvesNoReplica(t *testing.T) {
+	const stepTime = 50 * time.Millisecond
+
+	onEachStore(t, func(t *testing.T, storeOf receiptsOf) {
+		load, s := newPaymentLoad(t), storeOf.inNewSchema(t)
+		slow := openOutbox(t, slowPayments(outbox.Config{}, stepTime), s.open(t), keyOfPayment)
+		quick := load.start("quick", s.open(t))
+
+		for n := range 5 {
+			var callers sync.WaitGroup
+			for key := range fleetKeys {
+				callers.Go(func() {
+					outcome, err := slow.Submit(t.Context(), nthPayment("slow", key, n+1))
+					assert.NoError(t, err)
+					load.acknowledge(outcome.Result.Row)
+				})
+			}
+			callers.Wait()
+			quick.awaitProgress() // Its cache has stood aside, and gets warm again.
+		}
+		quick.stop()
+
+		assert.Equal(t, load.failures.Load(), 0)
+		load.verify(s.open(t))
+	})
+}
+
+// The others take no turns, so calls may fail.
+func TestOpenOutboxBesideOtherOptions(t *testing.T) {
+	onEachStore(t, func(t *testing.T, storeOf receiptsOf) {
+		s := storeOf.inNewSchema(t)
+
+		fleet := []*replica{{lanes: openPayments(t, s.open(t))}}
+		for _, config := range commitPaths {
+			fleet = append(fleet, newReplicaOn(t, nil, s.open(t), config, 0))
+		}
+		runFleet(t, 5, fleet...)
+	})
+}
+
+// Open replaces a program of the last release without it, and the deployment is then rolled back.
+func TestOpenOutboxInARollingDeployment(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("builds an earlier release")
+	}
+	source := assert.Value(filepath.Abs("testdata/payer/main.go"))
+	program := released.Build(t, "33ba6ee43cd4e9f947c7107af28ca88b1fa0aa8b", "backends/postgres", source)
+
+	for name, storeOf := range receiptStores {
+		for _, oldConfig := range []string{"empty", "cached", "shared"} {
+			t.Run(name+"/"+oldConfig, func(t *testing.T) {
+				load, s := newPaymentLoad(t), storeOf.inNewSchema(t)
+				store := s.open(t)
+				startOld := func() *payer {
+					connString := server.ConnString("postgres") + " application_name=" + s.name()
+					return load.startProcess(exec.CommandContext(t.Context(), program, connString, s.config.Schema, name, oldConfig))
+				}
+
+				old := startOld()
+				current := load.start("current", store)
+				old.stop()
+				current.awaitProgress()
+
+				old = startOld()
+				current.stop()
+				old.awaitProgress()
+				old.stop()
+
+				if oldConfig == "shared" { // The others do not queue for their keys.
+					assert.Equal(t, load.failures.Load(), 0)
+				}
+				load.verify(s.leftByWriter(t, ""))
+			})
+		}
+	}
+}
