@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/pipeline/lanedefaults"
 )
 
 // Options are the settings of [Open]. The zero value has the defaults.
@@ -24,7 +23,8 @@ type Options struct {
 	Lanes ferry.Config
 
 	// Logger gets what [ferry.LogObserver] logs, such as failed batches, and the warnings that [NewSweeper] describes.
-	// Default [slog.Default], which always gets the warnings of the pipeline and of the store.
+	// At most one bad input a minute is logged. Default [slog.Default], which always gets the warnings of the
+	// pipeline and of the store.
 	Logger *slog.Logger
 
 	// Instrument attaches telemetry, as otelferry.Outbox does, and may change the sweeper's settings. Open calls it
@@ -110,11 +110,4 @@ func checkArguments[S, I, Row any](write Pipeline[S, I, Row], table Table[Row], 
 		return errors.New("key is nil")
 	}
 	return nil
-}
-
-func lanesFor[Row any](table Table[Row], config ferry.Config, log *slog.Logger) ferry.Config {
-	if _, bundled := table.(*Store[Row]); bundled {
-		return lanedefaults.ForBundledStore(config, log)
-	}
-	return lanedefaults.ForAnyStore(config, log)
 }

@@ -8,11 +8,6 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-var (
-	errEmptyKey = fmt.Errorf("outbox: %w: the input's key is empty", backends.ErrInvalid)
-	errEmptyID  = fmt.Errorf("outbox: %w: the input's ID is empty", backends.ErrInvalid)
-)
-
 type batchFunc[I, O any] = func(ctx context.Context, key string, inputs []I) ([]O, error)
 
 // refusingEmptyNames returns call with a check of the key and the IDs. A check in Submit would hide such inputs from
@@ -33,11 +28,16 @@ func checkNames[I any](key string, id func(I) string, input I) (err error) {
 
 	switch {
 	case key == "":
-		return errEmptyKey
+		return emptyError("key")
 	case id(input) == "":
-		return errEmptyID
+		return emptyError("ID")
 	}
 	return nil
+}
+
+func emptyError(name string) error {
+	cause := fmt.Errorf("%w: the input's %s is empty", backends.ErrInvalid, name)
+	return &backends.Error{Op: "commit", Class: backends.ErrRefused, Err: cause}
 }
 
 // inputError makes the lanes split a batch, so that only the input at index fails.

@@ -52,6 +52,24 @@ func TestOpenSweepsAndLogs(t *testing.T) {
 	})
 }
 
+func TestBadInputsDoNotBuryOtherFailures(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		table := newTable()
+		table.swapFault = func() error { return errDown }
+
+		log := &logLines{}
+		o := newLedger(t, table, outbox.Config{}).open(outbox.Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
+
+		for range 2 {
+			o.SubmitAll(t.Context(), make([]Payment, 50))
+			log.wantAfter(t, time.Second, 1, "batch failed", "ID is empty")
+
+			assert.ErrorIs(t, assert.Err(o.Submit(t.Context(), Payment{ID: "a"})), errDown)
+			log.wantAfter(t, time.Minute, 1, "batch failed", errDown.Error())
+		}
+	})
+}
+
 func errorIf(isDown bool) error {
 	if isDown {
 		return errDown

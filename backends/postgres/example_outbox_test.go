@@ -147,7 +147,7 @@ func depositHandler(wallets *outbox.Outbox[Wallet, Deposit, Receipt]) http.Handl
 			http.Error(w, "retry with the same Idempotency-Key", http.StatusServiceUnavailable)
 		case outcome.Result.Rejection != nil:
 			http.Error(w, outcome.Result.Rejection.Error(), http.StatusUnprocessableEntity)
-		default: // It is durable, whether Projected or Committed.
+		default: // It is durable.
 			w.Header().Set("Content-Type", "application/json")
 			json.NewEncoder(w).Encode(outcome.Result.Row)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// These tests check the table in docs/outbox.md#configuration-for-postgresql.
+// These tests check the table in docs/outbox.md#where-to-keep-the-rows.
 
 // inputEffect is what a key's first input has led to. A comment names the alert that the field feeds.
 type inputEffect struct {

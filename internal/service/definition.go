@@ -57,7 +57,9 @@ type Definition struct {
 // its logger.
 func (d Definition) withDefaults() Definition {
 	d.Logger = cmp.Or(d.Logger, slog.Default()).With("service", d.Name)
-	d.Lanes = lanedefaults.ForBundledStore(d.Lanes, d.Logger)
+
+	d.Lanes.Observer = ferry.Observers(d.Lanes.Observer, ferry.LogObserver(d.Logger))
+	d.Lanes = lanedefaults.ForBundledStore(d.Lanes)
 
 	if d.Retry.IsZero() {
 		// These are 20 retries in about three seconds.

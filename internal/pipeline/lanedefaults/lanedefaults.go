@@ -3,15 +3,13 @@ package lanedefaults
 
 import (
 	"cmp"
-	"log/slog"
 	"time"
 
 	"github.com/goferry/goferry/ferry"
 )
 
-// ForAnyStore returns c for lanes that log their failures, and by default pass on no context values.
-func ForAnyStore(c ferry.Config, log *slog.Logger) ferry.Config {
-	c.Observer = ferry.Observers(c.Observer, ferry.LogObserver(log))
+// ForAnyStore returns c for lanes that by default pass on no context values.
+func ForAnyStore(c ferry.Config) ferry.Config {
 	if c.Values == nil {
 		// A batch mixes the requests of many callers, so it gets the context values of none of them.
 		c.Values = ferry.NoValues
@@ -20,7 +18,7 @@ func ForAnyStore(c ferry.Config, log *slog.Logger) ferry.Config {
 }
 
 // ForBundledStore is [ForAnyStore] for a store that bounds its own requests.
-func ForBundledStore(c ferry.Config, log *slog.Logger) ferry.Config {
+func ForBundledStore(c ferry.Config) ferry.Config {
 	if c.MaxInFlight == 0 {
 		c.MaxInFlight = 256 // Stores group the commits of many keys.
 
@@ -29,5 +27,5 @@ func ForBundledStore(c ferry.Config, log *slog.Logger) ferry.Config {
 		// if MaxInFlight does too.
 		c.StallAfter = cmp.Or(c.StallAfter, 250*time.Millisecond)
 	}
-	return ForAnyStore(c, log)
+	return ForAnyStore(c)
 }

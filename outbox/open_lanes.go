@@ -1,0 +1,38 @@
+package outbox
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/pipeline/lanedefaults"
+)
+
+// lanesFor returns config with the defaults that [Options].Lanes describes.
+func lanesFor[Row any](table Table[Row], config ferry.Config, log *slog.Logger) ferry.Config {
+	config.Observer = ferry.Observers(config.Observer, failureLog(log))
+
+	if _, bundled := table.(*Store[Row]); bundled {
+		return lanedefaults.ForBundledStore(config)
+	}
+	return lanedefaults.ForAnyStore(config)
+}
+
+// failureLog is [ferry.LogObserver] with at most one bad input a minute. Each fails in a batch of its own, so a client that
+// omits its IDs would otherwise bury the failures of the store.
+func failureLog(log *slog.Logger) ferry.Observer {
+	observer := ferry.LogObserver(log)
+	logBatch := observer.BatchEnded
+
+	var badInputs onceAMinute
+	observer.BatchEnded = func(ctx context.Context, batch ferry.Batch, err error) {
+		if !batch.Split && failure.IsBadInput(err) {
+			if _, due := badInputs.count(); !due {
+				return
+			}
+		}
+		logBatch(ctx, batch, err)
+	}
+	return observer
+}
