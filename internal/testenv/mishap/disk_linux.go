@@ -93,7 +93,10 @@ func (d *Disk) Fill() error {
 }
 
 // Free gives back what [Disk.Fill] has taken.
-func (d *Disk) Free() error { return os.Remove(d.ballast()) }
+//
+// Removing the file would free nothing while it is open, and a process that a parallel test starts
+// has a copy of every descriptor between its fork and its exec.
+func (d *Disk) Free() error { return os.Truncate(d.ballast(), 0) }
 
 func (d *Disk) ballast() string { return filepath.Join(d.Dir, "ballast") }
 

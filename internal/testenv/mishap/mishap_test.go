@@ -113,6 +113,23 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
+// The open file stands for the descriptor that another test's child inherits during Fill.
+func TestFreeWhileTheBallastIsOpen(t *testing.T) {
+	t.Parallel()
+	disk := mount(t)
+	if disk == nil {
+		return
+	}
+
+	assert.Must(t, disk.Fill())
+	inherited, err := os.Open(filepath.Join(disk.Dir, "ballast"))
+	assert.Must(t, err)
+	defer inherited.Close()
+
+	assert.Must(t, disk.Free())
+	assert.NoError(t, os.WriteFile(filepath.Join(disk.Dir, "file"), make([]byte, 100_000), 0o600))
+}
+
 // TestPowerCut checks that what was synced is still there after a power cut, and what was not is
 // lost.
 func TestPowerCut(t *testing.T) {
