@@ -160,3 +160,36 @@ func TestEqualRowsAreListedAsNotTried(t *testing.T) {
 	}
 	mustReport(t, t.Name(), "(requests|six_requests)/none", variable+"=yes", `a duplicate with another row +needs rows`)
 }
+
+func TestUncheckedTokensOfACacheAreListedAsNotTried(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("runs the kit in another process")
+	}
+
+	tests := map[string]struct {
+		table  design
+		listed bool
+	}{
+		"only CacheBytes":   {design{config: outbox.Config{CacheBytes: 1 << 20}}, true},
+		"no cache":          {design{}, false},
+		"with WriteThrough": {design{config: withCache}, false},
+		"with SharedKeys":   {design{config: outbox.Config{CacheBytes: 1 << 20, SharedKeys: true}}, false},
+		"five requests":     {design{config: outbox.Config{CacheBytes: 1 << 20}, onlyFive: true}, false},
+	}
+
+	const variable = "GOFERRY_SIM_UNCHECKED_TOKENS"
+	if name := os.Getenv(variable); name != "" {
+		tests[name].table.test(t)
+		return
+	}
+
+	for name, test := range tests {
+		said, err := elsewhere(t, t.Name(), "(requests|six_requests)/none", variable+"="+name)
+
+		listed := strings.Contains(said, "tokens that repeat under the cache of outbox.Open")
+		if err != nil || listed != test.listed {
+			t.Errorf("%s: got listed = %t and error %v, want listed = %t:\n%s", name, listed, err, test.listed, said)
+		}
+	}
+}
