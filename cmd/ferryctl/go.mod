@@ -3,7 +3,7 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270102095906-5a82a527aa89
+	github.com/goferry/goferry v0.0.0-20270102112350-04fbe2b70b08
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270101105625-73d587598db7
 	github.com/goferry/goferry/backends/postgres v0.0.0-20270102095906-5a82a527aa89
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20270102060258-dd6c8d1620cd

@@ -4,7 +4,7 @@ module github.com/goferry/goferry/observe/otelferry
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270102095906-5a82a527aa89
+	github.com/goferry/goferry v0.0.0-20270102112350-04fbe2b70b08
 	go.opentelemetry.io/otel v1.47.0
 	go.opentelemetry.io/otel/metric v1.47.0
 	go.opentelemetry.io/otel/trace v1.47.0
