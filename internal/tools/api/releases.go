@@ -21,6 +21,7 @@ var releases = []string{
 	"a9de4513a841d227fb1cdbbb4136975ec233da22",
 	"5125c02e695fd6d81abbf44c928324c1303975ee",
 	"33ba6ee43cd4e9f947c7107af28ca88b1fa0aa8b",
+	"655cd33ec0370924810290ddb94fce01af9ae742",
 }
 
 // redefined has the directories whose examples in 0.1 use a name that 0.2 defines differently. No code can satisfy
