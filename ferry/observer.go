@@ -54,12 +54,17 @@ type Batch struct {
 	// Throttled is, for BatchEnded only, the number of the call's attempts that the store rejected for
 	// now, because it was throttled, busy or down. Their errors are a [failure.RetryAfter] or a
 	// [failure.NotWritten], and neither a conflict nor permanent. The attempts are the call itself and
-	// those that package schedule has retried in it.
+	// those that package schedule has retried in it. Each request that throttle.Retry resends counts too.
 	Throttled int
 
 	// readRecovered is set, for BatchEnded only, if the call has failed although the store served one of its reads
 	// after a failed one.
 	readRecovered bool
+	// usesRetry is set, for BatchEnded only, if throttle.Retry has reported a throttle.
+	usesRetry bool
+	// unclassified is, for BatchEnded only, the number of retried attempts whose errors have no class, as those of a
+	// driver. They may have been throttled.
+	unclassified int32
 }
 
 // watchesBatches reports whether o needs a [Batch] for every call.

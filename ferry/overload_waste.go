@@ -11,13 +11,26 @@ type waste struct {
 	abandoned atomic.Int32 // see Batch.Abandoned
 	throttled atomic.Int32 // see Batch.Throttled; only attempts that were retried, as addTo adds the last one
 
-	readRecovered atomic.Bool // see Batch.readRecovered
+	readRecovered atomic.Bool  // see Batch.readRecovered
+	usesRetry     atomic.Bool  // see Batch.usesRetry
+	unclassified  atomic.Int32 // see Batch.unclassified
+}
+
+// countThrottle counts a throttle that throttle.Retry has reported. If the request is not resent, its error is counted
+// like that of any other attempt.
+func (w *waste) countThrottle(resent bool) {
+	w.usesRetry.Store(true)
+	if resent {
+		w.throttled.Add(1)
+	}
 }
 
 // addTo sets b.Abandoned and b.Throttled for a call that has ended with err.
 func (w *waste) addTo(b *Batch, err error) {
 	b.Abandoned = int(w.abandoned.Load())
 	b.Throttled = int(w.throttled.Load())
+	b.usesRetry = w.usesRetry.Load()
+	b.unclassified = w.unclassified.Load()
 	b.readRecovered = err != nil && w.readRecovered.Load()
 	if err != nil && !b.Split && isThrottled(err) {
 		b.Throttled++
@@ -33,17 +46,30 @@ func isThrottled(err error) (throttled bool) {
 	return throttled
 }
 
-// Retrying implements [callctx.CallProgress]. It counts the failed attempt if the store has throttled it.
+// isUnclassified reports whether err leaves open why a retried attempt has failed.
+func isUnclassified(err error) (unclassified bool) {
+	ignorePanic(func() { // The methods of the error are user code.
+		unclassified = !failure.IsConflict(err) && !isTimeout(err)
+	})
+	return unclassified
+}
+
+// Retrying implements [callctx.CallProgress]. It counts the failed attempt if the store has throttled it, or may have.
 func (c *callContext[K, I, O]) Retrying(err error) {
-	if !isThrottled(err) {
+	wasThrottled := isThrottled(err)
+	if !wasThrottled && !isUnclassified(err) {
 		return
 	}
 
 	c.ferry.mu.Lock()
 	defer c.ferry.mu.Unlock()
 
-	if c.batch != nil {
+	switch {
+	case c.batch == nil:
+	case wasThrottled:
 		c.batch.waste.throttled.Add(1)
+	case !c.isProjecting(): // Batches succeed through the outage of a view, which would look like a quota.
+		c.batch.waste.unclassified.Add(1)
 	}
 }
 

@@ -42,6 +42,7 @@ type wasteCounts struct {
 	throttled int // the number of throttled attempts
 	served    int // the number of batches that the store has served
 	delayed   int // how many of those had a throttled attempt
+	withRetry int // how many of those met a throttle in throttle.Retry
 	succeeded int // the number of batches that succeeded
 
 	// These fields cover only the batches that succeeded. The others are logged as failures.
@@ -53,6 +54,8 @@ type wasteCounts struct {
 
 // batchEnded counts b. If that completes a period, it reports the period's waste.
 func (w *wasteLog) batchEnded(ctx context.Context, b Batch, err error) {
+	b.Throttled += int(b.unclassified) // Unlike a metric, the rules above can tell a quota from an outage.
+
 	ok := succeeded(err)
 	beginsPeriod := (ok || b.readRecovered) && (b.Abandoned > 0 || b.Throttled > 0)
 	if !beginsPeriod && !w.counting.Load() {
@@ -95,6 +98,9 @@ func (c *wasteCounts) add(b Batch, succeeded bool) {
 	if b.Throttled > 0 {
 		c.delayed++
 	}
+	if b.usesRetry {
+		c.withRetry++
+	}
 	if !succeeded {
 		return
 	}
@@ -117,13 +123,22 @@ func (c wasteCounts) report(ctx context.Context, log *slog.Logger) {
 	case mostlyThrottled:
 		log.LogAttrs(ctx, slog.LevelWarn, "wasted work: most attempts are throttled",
 			slog.Int("throttled", c.throttled), slog.Int("succeeded", c.succeeded),
-			slog.String("advice", "if the store has a quota, put a rate limiter just below it in the store's functions"))
+			slog.String("advice", c.quotaAdvice()))
 	case mostlyAbandoned:
 		log.LogAttrs(ctx, slog.LevelWarn, "wasted work: most batches finish after their callers have left",
 			slog.Int("abandoned", c.abandoned), slog.Int("inputs", c.inputs),
 			slog.Any("key", c.latest.Key), slog.Duration("wait", c.latest.Wait), slog.Duration("took", c.latestTook),
 			slog.String("advice", c.advice()))
 	}
+}
+
+// quotaAdvice says what to do about throttled attempts.
+func (c wasteCounts) quotaAdvice() string {
+	if 2*c.withRetry > c.delayed {
+		return "the store's quota is used up: raise it, or send fewer inputs"
+	}
+	return "if the store has a quota, put a rate limiter or, usually better, throttle.Retry around each of its requests: " +
+		"see docs/own-store.md#if-the-store-throttles"
 }
 
 // advice names the settings that shorten the callers' wait. They depend on where most of it was spent: in the queue,

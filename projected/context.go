@@ -3,6 +3,7 @@ package projected
 import (
 	"context"
 
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/internal/pipeline/pace"
 )
 
@@ -23,17 +24,22 @@ type sweepValues struct {
 	preempted context.Context
 }
 
-// sweepValuesKey is the context key of [sweepValues].
-type sweepValuesKey struct{}
+// Preempted implements [callctx.Sweep].
+func (v sweepValues) Preempted() <-chan struct{} {
+	if v.preempted == nil {
+		return nil
+	}
+	return v.preempted.Done()
+}
 
 // attachTo returns a context that carries v.
 func (v sweepValues) attachTo(ctx context.Context) context.Context {
-	return context.WithValue(ctx, sweepValuesKey{}, v)
+	return context.WithValue(ctx, callctx.SweepKey{}, v)
 }
 
 // sweepValuesOf returns the values that ctx carries, or zero values.
 func sweepValuesOf(ctx context.Context) sweepValues {
-	v, _ := ctx.Value(sweepValuesKey{}).(sweepValues)
+	v, _ := ctx.Value(callctx.SweepKey{}).(sweepValues)
 	return v
 }
 

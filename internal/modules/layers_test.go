@@ -29,6 +29,7 @@ var layers = []layer{
 	{"projected", "projected", "fold contract helpers retries errors"},
 	{"ferry", "ferry internal/pipeline/lanedefaults", "helpers retries errors"},
 	{"fold", "fold", "retries errors"},
+	{"throttle", "throttle", "retries errors"},
 
 	{"databases", "backends/sqlite backends/postgres/ backends/mongodb backends/etcd", "modules stores contract helpers retries errors"},
 	{"stores", "backends/durable/ backends/codec backends/memory backends/internal/ internal/stable/share internal/pipeline/enginecall",

@@ -22,6 +22,9 @@ type CallProgress interface {
 	ReadRecovered()
 	// Retrying reports that an attempt has failed with err, and is going to be repeated.
 	Retrying(err error)
+	// BeginProjection reports that the call's requests are those of a view, until EndProjection. The pairs may be nested.
+	BeginProjection()
+	EndProjection()
 	// Tell sets the provisional results: what the call would return if it ended now. It takes a
 	// func(I) (O, bool), where I and O are the input and output types of the call. That function returns the
 	// output for an input, if there is one, and may be called concurrently. Tell(nil) removes it.
