@@ -44,6 +44,9 @@ type model struct {
 	callTime time.Duration // how long the latest call with an output took
 	looked   time.Time     // when a worker last looked for a lane
 
+	window       *modelWindow // nil unless the store throttles
+	defaultSlots bool         // The ferry's MaxInFlight is not set.
+
 	refused  map[ferry.Bound]uint64
 	overdue  uint64
 	closing  bool
@@ -71,9 +74,11 @@ type modelCall struct {
 	start   time.Time
 	parcels []*parcel
 	settled bool
-	slot    string    // held, lent during a pause, awaited after it, or empty: the call goes on without one
+	slot    string    // held, lent during a pause, awaited after it, throttled, or empty: the call goes on without one
 	paused  time.Time // when the pause began
 	cancel  time.Time // when it is cancelled because its callers have left; zero until they have
+
+	requests modelRequests
 }
 
 type modelFlush struct{ parcels []*parcel }
@@ -171,7 +176,7 @@ func (m *model) slots(where string) (n int) {
 
 // resumePaused gives free slots to the calls that are first in the queue and want to go on.
 func (m *model) resumePaused() {
-	for l := m.lanes[m.nextReady()]; l != nil && l.call != nil && m.slots("held") < m.cfg.MaxInFlight; l = m.lanes[m.nextReady()] {
+	for l := m.lanes[m.nextReady()]; l != nil && l.call != nil && m.mayDispatch(); l = m.lanes[m.nextReady()] {
 		m.takeTurn(l)
 		l.call.slot = "held"
 	}
@@ -413,7 +418,7 @@ func (m *model) take(v *voyage) error {
 	switch {
 	case l == nil || v.key != m.nextReady():
 		return fmt.Errorf("a call of key %s: it is the turn of %q", v.key, m.nextReady())
-	case m.slots("held") >= m.cfg.MaxInFlight:
+	case !m.mayDispatch():
 		return fmt.Errorf("a call of key %s: no slot is free", v.key)
 	}
 	batch := m.nextBatch(l)
@@ -587,6 +592,9 @@ func (m *model) next(limit time.Time) (time.Time, func()) {
 		if l.lingering {
 			due(l.until, func() { m.endLingers(true) })
 		}
+	}
+	if m.window != nil {
+		due(m.window.nextReview, m.reviewWindow)
 	}
 	if m.cfg.Overflow > 0 {
 		for _, p := range m.waiting() {
@@ -930,7 +938,7 @@ func (m *machine) check(t *rapid.T) {
 	m.started = nil
 	m.mu.Unlock()
 	m.resumePaused()
-	if m.nextReady() != "" && m.slots("held") < m.cfg.MaxInFlight {
+	if m.nextReady() != "" && m.mayDispatch() {
 		m.looked = m.now
 	}
 	for len(started) > 0 {
@@ -944,7 +952,7 @@ func (m *machine) check(t *rapid.T) {
 	}
 	m.resumePaused()
 	for _, l := range m.lanes {
-		if l.ready && m.slots("held") < m.cfg.MaxInFlight {
+		if l.ready && m.mayDispatch() {
 			t.Fatalf("key %s is ready and a slot is free, but there is no call", l.key)
 		}
 		if l.lingering && !m.mayLinger(l) {
@@ -1099,7 +1107,7 @@ func TestRankedDistinctLookupModel(t *testing.T) {
 	checkModel(t, form{keyless: true, lookup: true, distinct: true, ranked: true})
 }
 
-type form struct{ keyless, ranked, lookup, distinct bool }
+type form struct{ keyless, ranked, lookup, distinct, throttled bool }
 
 // open makes the ferry of m.
 func (m *machine) open(f form) {
@@ -1141,9 +1149,14 @@ func checkModel(t *testing.T, f form) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		cfg := drawConfig(t)
+		if f.throttled && rapid.Bool().Draw(t, "default slots") {
+			cfg.MaxInFlight = 0
+		}
 		rapid.SyncTest(t, func(t *rapid.T) {
 			m := &machine{model: model{cfg: cfg, lanes: map[string]*modelLane{}, refused: map[ferry.Bound]uint64{}, now: time.Now()}}
 			m.open(f)
+			m.defaultSlots = cfg.MaxInFlight == 0
+			m.cfg.MaxInFlight = cmp.Or(cfg.MaxInFlight, 64)
 			defer m.release()
 			actions := map[string]func(*rapid.T){
 				"": func(t *rapid.T) {
@@ -1158,6 +1171,9 @@ func checkModel(t *testing.T, f form) {
 			for i := range 3 { // Equally likely each, so what should happen more often is there more often.
 				actions[fmt.Sprint("submit", i)] = m.submit
 				actions[fmt.Sprint("complete", i)] = m.complete
+			}
+			if f.throttled {
+				maps.Copy(actions, m.throttleActions())
 			}
 			t.Repeat(actions)
 		})
