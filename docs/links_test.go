@@ -13,7 +13,7 @@ import (
 var (
 	code        = regexp.MustCompile("(?s)```.*?```")
 	link        = regexp.MustCompile(`\]\(([\w./-]*)(#[^)]*)?\)`) // not those to other hosts
-	target      = regexp.MustCompile("(?:`|\n)make ([a-z-]+)(?:`| +[#A-Z])")
+	target      = regexp.MustCompile("(?:`|\n)make ([a-z-]+)(?:`|(?m:$)| +[A-Z])")
 	punctuation = regexp.MustCompile(`[^\w -]`)
 )
 
