@@ -1,0 +1,95 @@
+package outbox_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/quotatest"
+	"github.com/goferry/goferry/outbox"
+)
+
+// event is both an input and its row.
+type event struct {
+	N         int
+	Submitted time.Time
+}
+
+// throttledTopic is a table whose Insert stops at the first request that is throttled.
+type throttledTopic struct {
+	outbox.Table[event]
+	gate           *quotatest.Gate
+	rowsPerRequest int
+
+	mu         sync.Mutex
+	arrived    []int // The N of each row, in the order of first arrival.
+	longestLag time.Duration
+}
+
+func (p *throttledTopic) Insert(ctx context.Context, key string, entries []outbox.Entry[event]) (errs []error) {
+	time.Sleep(5 * time.Millisecond)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	for request := range slices.Chunk(entries, p.rowsPerRequest) {
+		if err := p.gate.Admit(); err != nil {
+			return append(errs, slices.Repeat([]error{err}, len(entries)-len(errs))...)
+		}
+		errs = append(errs, p.Table.Insert(ctx, key, request)...)
+
+		for _, entry := range request {
+			if !slices.Contains(p.arrived, entry.Row.N) {
+				p.arrived = append(p.arrived, entry.Row.N)
+				p.longestLag = max(p.longestLag, time.Since(entry.Row.Submitted))
+			}
+		}
+	}
+	return errs
+}
+
+// publish submits n events to one key, checks that all arrive although some are throttled, and returns their topic.
+func publish(t *testing.T, n int, gate *quotatest.Gate, rowsPerRequest int) *throttledTopic {
+	topic := &throttledTopic{Table: outbox.InMemory[event](), gate: gate, rowsPerRequest: rowsPerRequest}
+	id := func(e event) string { return fmt.Sprint(e.N) }
+	count := func(n int, e event) (int, event, error) { return n + 1, e, nil }
+	o := outboxtest.Open(t, outbox.New(id, count, outbox.Config{}), topic, keyK, outbox.Options{})
+
+	quotatest.Arrive(n, 100, func(i int) {
+		assert.NoError(t, assert.Err(o.Submit(t.Context(), event{i, time.Now()})))
+	})
+	time.Sleep(time.Minute)
+	assert.Must(t, o.Close(t.Context()))
+
+	assert.Equal(t, len(topic.arrived), n)
+	assert.Equal(t, gate.HasThrottled(), true)
+	return topic
+}
+
+func TestNewRowsDoNotOvertakeAThrottledRequest(t *testing.T) {
+	t.Parallel()
+	for name, gate := range map[string]*quotatest.Gate{
+		"1 in 100":    quotatest.OneIn(100),
+		"50 a second": quotatest.Bucket(50, 50),
+		"10 a second": quotatest.Bucket(10, 10),
+	} {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			assert.Equal(t, slices.IsSorted(publish(t, 500, gate, 100).arrived), true)
+		})
+	}
+}
+
+// The quota is a tenth above the load.
+func TestThrottledRowsDoNotStarve(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		topic := publish(t, 2000, quotatest.Bucket(110, 5), 1)
+
+		if topic.longestLag > 15*time.Second {
+			t.Errorf("a row waited for %v of virtual time", topic.longestLag)
+		}
+	})
+}
