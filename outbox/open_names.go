@@ -28,16 +28,16 @@ func checkNames[I any](key string, id func(I) string, input I) (err error) {
 
 	switch {
 	case key == "":
-		return emptyError("key")
+		return emptyError("commit", "key")
 	case id(input) == "":
-		return emptyError("ID")
+		return emptyError("commit", "ID")
 	}
 	return nil
 }
 
-func emptyError(name string) error {
+func emptyError(op, name string) error {
 	cause := fmt.Errorf("%w: the input's %s is empty", backends.ErrInvalid, name)
-	return &backends.Error{Op: "commit", Class: backends.ErrRefused, Err: cause}
+	return &backends.Error{Op: op, Class: backends.ErrRefused, Err: cause}
 }
 
 // inputError makes the lanes split a batch, so that only the input at index fails.

@@ -15,6 +15,7 @@ type Outbox[S, I, Row any] struct {
 	lanes        *ferry.Ferry[string, I, Outcome[Row]]
 	state        func(ctx context.Context, key string) (S, error)
 	await        func(ctx context.Context, key, id string) (projected.Status, error)
+	lookup       func(ctx context.Context, key, id string) (Row, bool, error)
 	sweeper      runningSweeper
 	uninstrument func() error
 }
@@ -63,7 +64,7 @@ func (o *Outbox[S, I, Row]) Live() error {
 
 // Close rejects new inputs with [ferry.ErrClosed], and finishes those that were accepted. Then it stops the sweeper and
 // what [Options].Instrument has started. Rows that still wait are left to the next sweeper. Close may be called again. It
-// does not close the store, so State and Await keep working. Inputs that fail meanwhile are reported only to their callers.
+// does not close the store, so State, Lookup and Await keep working. Inputs that fail meanwhile are reported only to their callers.
 //
 // If ctx ends first, Close cancels the remaining batches, and returns the error of ctx. What was committed is safe. The
 // batches and the sweeper each get the lanes' CancelGrace to return, so only a call that ignores its context outlives Close.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/pipeline/entryread"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -80,37 +80,18 @@ func awaitError(key any, err error) error {
 	return fmt.Errorf("projected: await%s: %w", failure.Key(key, err), err)
 }
 
-// confirmedStatus is readStatus, but returns an entry's new status only once a failover cannot undo it.
+// confirmedStatus reads the status of the entry with this ID. It returns a new status only once a failover cannot undo it.
 func (b *bound[R, E, K, I, ID, S, O]) confirmedStatus(ctx context.Context, key K, id ID, lastKnown Status) (Status, error) {
-	readCtx, doubts := callctx.WithDoubts(ctx)
-	status, err := b.readStatus(readCtx, key, id)
-	if err != nil || status == Unknown || status == lastKnown {
-		return status, err
-	}
-
-	if err := doubts.Take().Confirmations.Wait(ctx); err != nil {
-		return Unknown, err
-	}
-	return status, nil
-}
-
-// readStatus reads the record of key, and returns the status of the entry with this ID. A panic is returned
-// as an error.
-func (b *bound[R, E, K, I, ID, S, O]) readStatus(ctx context.Context, key K, id ID) (status Status, err error) {
-	defer failure.Recover(&err)
-
-	var record S
-	readCtx := callctx.WithStoredOnly[S](ctx, key)
-	if b.w.Fold.ReadFor != nil {
-		record, err = b.w.Fold.ReadFor(b.env, readCtx, key, []ID{id})
-	} else {
-		record, err = b.w.Fold.Read(b.env, readCtx, key)
-	}
+	var status Status
+	var findErr error
+	err := entryread.Confirmed(&b.w.Fold, b.env, ctx, key, id, func(ctx context.Context, record S) bool {
+		status, findErr = b.w.Find(b.env, ctx, key, record, id)
+		return findErr == nil && status != Unknown && status != lastKnown
+	})
 	if err != nil {
 		return Unknown, err
 	}
-
-	return b.w.Find(b.env, ctx, key, record, id)
+	return status, findErr
 }
 
 // awaiters has the goroutines that are blocked in [Provided.Await]. Each is signalled when this process has projected
