@@ -47,7 +47,7 @@ func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duratio
 
 // Health returns why the sweeper is not doing its work, or nil: it is not running, has not finished
 // a listing yet, the latest listing has failed, it lists the keys of the wrong view, or a
-// visit or a listing takes longer than Timeout.
+// visit or a listing is stuck: see [Round].
 // It may be called at any time. It fails during a store outage, so use it for alerts, and
 // [Sweeper.Live] for a liveness probe.
 func (s *Sweeper[K, ID]) Health() error {

@@ -119,6 +119,10 @@ type sweep[K, ID comparable] struct {
 	listingProgress  time.Time
 	listingAllowance time.Duration
 
+	// listingStuckAfter is how long a listing may yield no key before it is reported. Unlike listTimeout, it grows only
+	// when a slow listing has ended by itself, so a store that hangs cannot raise it.
+	listingStuckAfter time.Duration
+
 	// These fields determine the backoff of the view as a whole: see backoffEndLocked.
 	failingKeys   int // the number of keys with a failure and no success since, as of the last round
 	failedRetries int // the number of retries that have failed since the last one that succeeded
@@ -168,6 +172,7 @@ func (s *Sweeper[K, ID]) newSweep(ctx context.Context) *sweep[K, ID] {
 	r.backoff = schedule.Exponential(r.MinBackoff).Capped(r.MaxBackoff).JitteredBetween(0.5, 1)
 	r.pauses = r.Every.Start()
 	r.listTimeout = r.Timeout
+	r.listingStuckAfter = r.Timeout
 	r.pace = pace.New(s.Rate)
 
 	options := fair.OptionsOf(ctx, s)

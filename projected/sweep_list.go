@@ -70,13 +70,17 @@ func (r *sweep[K, ID]) listKeys() (firstErr error) {
 		cancel(fmt.Errorf("projected: the listing yielded no key for %v: %w", timeout, context.DeadlineExceeded))
 	})
 
+	var longestWait time.Duration
+	waitingSince := time.Now()
+
 	// Deferred, because the store may react to the end of ctx with a panic.
 	defer func() {
-		r.listTimeout = r.Timeout
 		if ctx.Err() != nil {
 			// The next listing gets twice the time, so that a page that is always slow cannot hide its keys.
 			r.listTimeout = 2 * timeout
 			firstErr = errors.Join(firstErr, context.Cause(ctx))
+		} else {
+			r.keepNeededTime(max(longestWait, time.Since(waitingSince)), firstErr)
 		}
 		watchdog.Stop()
 		cancel(nil)
@@ -85,6 +89,8 @@ func (r *sweep[K, ID]) listKeys() (firstErr error) {
 	listCtx := sweepValues{wiring: &r.wiring}.attachTo(ctx)
 	for key, err := range r.list(listCtx) {
 		if err == nil {
+			longestWait = max(longestWait, time.Since(waitingSince))
+			waitingSince = time.Now()
 			watchdog.Reset(timeout)
 			err = r.handleListedKey(key)
 		}
@@ -95,6 +101,21 @@ func (r *sweep[K, ID]) listKeys() (firstErr error) {
 		}
 	}
 	return firstErr
+}
+
+// keepNeededTime sets the timeout after a listing that has ended by itself with err. Of the time that this listing had, the
+// next one keeps twice the longest wait for a key. Otherwise a store that is always slow would have most listings cancelled.
+func (r *sweep[K, ID]) keepNeededTime(longestWait time.Duration, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	least := r.Timeout
+	if err != nil {
+		least = r.listingStuckAfter // A quick failure does not show that the store has become faster.
+	}
+
+	r.listTimeout = max(least, min(r.listTimeout, 2*longestWait))
+	r.listingStuckAfter = r.listTimeout
 }
 
 // handleListedKey counts a key that the listing has yielded, and queues it if it is due for a visit or a poll.

@@ -63,17 +63,18 @@ func (r *sweep[K, ID]) roundLocked() Round {
 }
 
 // stuckLocked returns the visits that have run for longer than Timeout, and the listing if it has yielded no key
-// for that long. The oldest is first.
+// for r.listingStuckAfter. The oldest is first.
 func (r *sweep[K, ID]) stuckLocked() []Stuck {
 	var stuck []Stuck
 	for key, since := range r.running {
-		stuck = append(stuck, Stuck{Key: key, Since: since})
+		if time.Since(since) > r.Timeout {
+			stuck = append(stuck, Stuck{Key: key, Since: since})
+		}
 	}
-	if !r.listingProgress.IsZero() {
+	if !r.listingProgress.IsZero() && time.Since(r.listingProgress) > r.listingStuckAfter {
 		stuck = append(stuck, Stuck{Key: nil, Since: r.listingProgress})
 	}
 
-	stuck = slices.DeleteFunc(stuck, func(s Stuck) bool { return time.Since(s.Since) <= r.Timeout })
 	slices.SortFunc(stuck, func(a, b Stuck) int { return a.Since.Compare(b.Since) })
 	return stuck
 }

@@ -52,6 +52,8 @@ type Sweeper[K, ID comparable] struct {
 	//
 	// The pause stays a second for logs, with Share, and after a listing that has failed. It also does
 	// for a single sweeper that makes all projections, unless its listing lags by eight seconds or more.
+	// If several sweepers make all projections, because callers only commit, set Every. They would
+	// otherwise take each other for writers, and any row could wait for up to 12 s.
 	Every schedule.Schedule
 	// Concurrency bounds the number of visits at the same time, unless Isolate is set. Default 8.
 	Concurrency int
@@ -69,6 +71,9 @@ type Sweeper[K, ID comparable] struct {
 	// yielded no key for this long. The next listing may then take twice as long between two keys,
 	// and so on until a listing ends by itself, so that no key stays hidden behind a slow page.
 	// Default one minute.
+	//
+	// Later listings keep that time while they need it, and do not count as stuck within it. Each Run
+	// starts with Timeout again, so raise it if even the first slow listings must not be cancelled and reported.
 	//
 	// A visit that does not return when its context has ended keeps its slot, but does not delay the
 	// rounds.
@@ -127,8 +132,8 @@ type Round struct {
 	// that are being visited.
 	Waiting, Running int
 	// Stuck are the visits that have taken longer than Timeout, and the listing if it has yielded
-	// no key for so long, the oldest first. Without Isolate, no other key is visited while
-	// Concurrency visits are stuck.
+	// no key for so long, the oldest first. Listings that are known to be slow get more time: see
+	// Timeout. Without Isolate, no other key is visited while Concurrency visits are stuck.
 	Stuck []Stuck
 }
 
