@@ -14,6 +14,10 @@ func lanesFor[Row any](table Table[Row], config ferry.Config, log *slog.Logger) 
 	config.Observer = ferry.Observers(config.Observer, failureLog(log))
 
 	if _, bundled := table.(*Store[Row]); bundled {
+		if config.MaxInFlight != 0 && config.StallAfter == 0 {
+			log.Warn("outbox: Lanes.MaxInFlight has switched Lanes.StallAfter off, so stuck keys and locked rows can " +
+				"block other inputs: set StallAfter to 250 ms, or to -1 to keep it off without this warning")
+		}
 		return lanedefaults.ForBundledStore(config)
 	}
 	return lanedefaults.ForAnyStore(config)

@@ -3,6 +3,7 @@ package outbox
 import (
 	"context"
 	"errors"
+	"runtime"
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/projected"
@@ -18,6 +19,7 @@ type Outbox[S, I, Row any] struct {
 	lookup       func(ctx context.Context, key, id string) (Row, bool, error)
 	sweeper      runningSweeper
 	uninstrument func() error
+	onDrop       runtime.Cleanup
 }
 
 // Submit adds input to the next batch of its key, and blocks until it has an outcome or ctx ends. Without an error, the
@@ -74,6 +76,7 @@ func (o *Outbox[S, I, Row]) Close(ctx context.Context) error {
 		return lanesErr // The lanes are still open, and need their sweeper.
 	}
 
+	o.onDrop.Stop()
 	sweeperErr := o.sweeper.stop(ctx)
 	return errors.Join(lanesErr, sweeperErr, o.uninstrument())
 }

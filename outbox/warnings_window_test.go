@@ -27,3 +27,26 @@ func TestAWriterWithoutTheWindowIsReportedOnce(t *testing.T) {
 		log.wantAfter(t, 0, 1, "without a Window", "stop any writers", "key=k")
 	})
 }
+
+func TestAnOpeningBalanceIsNoMissingWindow(t *testing.T) {
+	withLog(t, func(t *testing.T, log *logLines) {
+		for _, table := range []outbox.Table[Receipt]{newTable(), outbox.InMemory[Receipt]()} {
+			l := newLedger(t, table, outbox.Config{Window: 5})
+			opening := l.record()
+			opening.State.Cents = 100
+			assert.Value(l.write.Fold.Write(table, t.Context(), "k", l.record(), opening))
+
+			l.mustCall(payIn)
+			log.wantAfter(t, 0, 0)
+		}
+	})
+}
+
+func TestAFirstWriteWithWaitingRowsNeedsItsWindow(t *testing.T) {
+	withLog(t, func(t *testing.T, log *logLines) {
+		_, table := downLedger(t)
+		newLedger(t, table, outbox.Config{Window: 5}).mustCall(payIn)
+
+		log.wantAfter(t, 0, 1, "without a Window")
+	})
+}
