@@ -37,7 +37,8 @@ func TestOpenWarnsIfMaxInFlightSwitchesStallAfterOff(t *testing.T) {
 func TestOpenFollowsTheDefaultLogger(t *testing.T) {
 	withLog(t, func(t *testing.T, earlier *logLines) {
 		l, _ := downLedger(t)
-		o := l.open(outbox.Options{})
+		o := assert.Value(outbox.Open(l.write, l.table, keyK, outbox.Options{}))
+		defer o.Close(t.Context())
 
 		later := &logLines{}
 		slog.SetDefault(slog.New(slog.NewTextHandler(later, nil)))

@@ -10,7 +10,7 @@ import (
 
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
-	"github.com/goferry/goferry/internal/quotatest"
+	"github.com/goferry/goferry/internal/testenv/quotatest"
 	"github.com/goferry/goferry/outbox"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/quotatest"
+	"github.com/goferry/goferry/internal/testenv/quotatest"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )

@@ -28,8 +28,8 @@ var layers = []layer{
 	{"faults", "backends/faults", "projected contract retries"},
 	{"projected", "projected", "fold contract helpers retries errors"},
 	{"ferry", "ferry internal/pipeline/lanedefaults", "helpers retries errors"},
-	{"fold", "fold", "retries errors"},
 	{"throttle", "throttle", "retries errors"},
+	{"fold", "fold internal/pipeline/entryread", "retries errors"},
 
 	{"databases", "backends/sqlite backends/postgres/ backends/mongodb backends/etcd", "modules stores contract helpers retries errors"},
 	{"stores", "backends/durable/ backends/codec backends/memory backends/internal/ internal/stable/share internal/pipeline/enginecall",
