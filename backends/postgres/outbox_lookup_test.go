@@ -7,6 +7,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -25,7 +26,7 @@ func openNumbers(t *testing.T, db *postgres.DB, kind string) numberOutbox {
 	case "wrapped":
 		table = struct{ outbox.Table[numberedRow] }{table}
 	}
-	return openOutbox(t, outbox.New(identity[string], numberRow, config), table, func(string) string { return "k" })
+	return outboxtest.Open(t, outbox.New(identity[string], numberRow, config), table, func(string) string { return "k" }, outbox.Options{})
 }
 
 // lookUpNumber returns the number of id, or -1 if it is not found.
