@@ -26,9 +26,9 @@ type throttledTopic struct {
 	gate           *quotatest.Gate
 	rowsPerRequest int
 
-	mu         sync.Mutex
-	arrived    []int // The N of each row, in the order of first arrival.
-	longestLag time.Duration
+	mu      sync.Mutex
+	arrived []int           // The N of each row, in the order of first arrival.
+	lags    []time.Duration // By N.
 }
 
 func (p *throttledTopic) Insert(ctx context.Context, key string, entries []outbox.Entry[event]) (errs []error) {
@@ -45,7 +45,7 @@ func (p *throttledTopic) Insert(ctx context.Context, key string, entries []outbo
 		for _, entry := range request {
 			if !slices.Contains(p.arrived, entry.Row.N) {
 				p.arrived = append(p.arrived, entry.Row.N)
-				p.longestLag = max(p.longestLag, time.Since(entry.Row.Submitted))
+				p.lags[entry.Row.N] = time.Since(entry.Row.Submitted)
 			}
 		}
 	}
@@ -54,7 +54,7 @@ func (p *throttledTopic) Insert(ctx context.Context, key string, entries []outbo
 
 // publish submits n events to one key, checks that all arrive although some are throttled, and returns their topic.
 func publish(t *testing.T, n int, gate *quotatest.Gate, rowsPerRequest int) *throttledTopic {
-	topic := &throttledTopic{Table: outbox.InMemory[event](), gate: gate, rowsPerRequest: rowsPerRequest}
+	topic := &throttledTopic{Table: outbox.InMemory[event](), gate: gate, rowsPerRequest: rowsPerRequest, lags: make([]time.Duration, n)}
 	id := func(e event) string { return fmt.Sprint(e.N) }
 	count := func(n int, e event) (int, event, error) { return n + 1, e, nil }
 	o := outboxtest.Open(t, outbox.New(id, count, outbox.Config{}), topic, keyK, outbox.Options{})
@@ -62,7 +62,10 @@ func publish(t *testing.T, n int, gate *quotatest.Gate, rowsPerRequest int) *thr
 	quotatest.Arrive(n, 100, func(i int) {
 		assert.NoError(t, assert.Err(o.Submit(t.Context(), event{i, time.Now()})))
 	})
-	time.Sleep(time.Minute)
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	assert.Value(o.Await(ctx, "k", fmt.Sprint(n-1)))
 	assert.Must(t, o.Close(t.Context()))
 
 	assert.Equal(t, len(topic.arrived), n)
@@ -88,8 +91,9 @@ func TestThrottledRowsDoNotStarve(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		topic := publish(t, 2000, quotatest.Bucket(110, 5), 1)
 
-		if topic.longestLag > 15*time.Second {
-			t.Errorf("a row waited for %v of virtual time", topic.longestLag)
+		// The last rows have no later batch, so they depend on the backoff of the sweeper.
+		if longest := slices.Max(topic.lags[:1500]); longest > 3*time.Second {
+			t.Errorf("a row waited for %v of virtual time", longest)
 		}
 	})
 }
