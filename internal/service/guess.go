@@ -31,6 +31,9 @@ func (s Storage) newHeads() *heads.Cache {
 	if _, ok := durable.As[hint.Checker](s.Engine); !ok {
 		return nil
 	}
+	if repeater, ok := durable.As[hint.FenceRepeater](s.Engine); ok && repeater.MayRepeatFences() {
+		return nil // A head that the store has lost could pass for the current one.
+	}
 	return new(heads.Cache)
 }
 
