@@ -1,7 +1,7 @@
 // Package adopt moves the bookings of a running application to an outbox, and back: see docs/existing.md#adopting-a-table.
 //
 // This file is the new code, and old.go is what it replaces. switch.go chooses between them while both are deployed.
-// idle.go deals with the accounts that the new code has never written.
+// idle.go deals with the accounts that the new code has never written, and adjust.go corrects a busy one.
 package adopt
 
 import (
@@ -57,6 +57,7 @@ func book(w Wallet, p Posting) (next Wallet, row Entry, rejection error) {
 // Bank books postings. It is safe for concurrent use.
 type Bank struct {
 	pool    *pgxpool.Pool
+	config  outbox.Config
 	engine  durable.Engine
 	table   outbox.Table[Entry]
 	write   outbox.Pipeline[Wallet, Posting, Entry]
@@ -79,7 +80,7 @@ func Open(ctx context.Context, pool *pgxpool.Pool, db *postgres.DB, config outbo
 	if err != nil {
 		return nil, err
 	}
-	return &Bank{pool: pool, engine: engine, table: table, write: write, wallets: wallets}, nil
+	return &Bank{pool: pool, config: config, engine: engine, table: table, write: write, wallets: wallets}, nil
 }
 
 // startingFromAccounts gives an account without a stored state the balance that the old code has left.
@@ -111,7 +112,7 @@ func (b *Bank) BookWithOutbox(ctx context.Context, p Posting) (balance int64, er
 }
 
 // Correct sets the state of an account to its column balance, which the trigger must have kept current. If a posting comes
-// between, it fails with a conflict, and can be called again.
+// between, it fails with a conflict, and can be called again. If postings never pause, use [Bank.Adjust].
 func (b *Bank) Correct(ctx context.Context, account string) error {
 	record, err := b.write.Fold.Read(b.table, ctx, account)
 	if err != nil {
