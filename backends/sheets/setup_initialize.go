@@ -27,6 +27,7 @@ import (
 //
 // Initialize also hides and protects internal sheets that users have unhidden or unprotected. If
 // the account lacks permission to protect them, it logs that to the default logger and succeeds.
+// It does the same if the quota delays that step by 20 seconds, as it can when processes start together.
 //
 // Initialize fails if the queue's fence is missing or broken: see [Queue.RepairFence]. Once per
 // spreadsheet it checks that the service refuses a repeated commit, and otherwise fails with

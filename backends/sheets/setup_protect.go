@@ -3,6 +3,7 @@ package sheets
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -36,10 +37,26 @@ func (p protector) run(ctx context.Context) {
 		defer failure.Recover(&err) // In the user's HTTP client.
 		return struct{}{}, p.attempt(ctx)
 	})
-	if err != nil {
-		slog.WarnContext(ctx, "sheets: the internal sheets are not protected as configured; check Config.Editors and call Initialize",
-			"spreadsheet", p.queue.client.ID(), "error", err)
+	if err == nil {
+		return
 	}
+
+	message := "sheets: the internal sheets are not protected as configured; check Config.Editors and call Initialize"
+	if p.isQuotaAtFault(err) {
+		message = "sheets: the API quota is exhausted, so the protection of the internal sheets was not checked or renewed; " +
+			"the next Initialize does that"
+	}
+	slog.WarnContext(ctx, message, "spreadsheet", p.queue.client.ID(), "error", err)
+}
+
+// isQuotaAtFault reports whether err is due to the quota, which processes that start together soon use up. If the time
+// ends during the retry of a throttled request, the last failure is only a timeout.
+func (p protector) isQuotaAtFault(err error) bool {
+	if grid.CausedByQuota(err) {
+		return true
+	}
+	timedOut := errors.Is(err, context.DeadlineExceeded) && !grid.Rejected(err)
+	return timedOut && errors.Is(p.queue.causeOfDelay(), errQuota)
 }
 
 func (p protector) attempt(ctx context.Context) error {

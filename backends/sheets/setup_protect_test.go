@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -74,4 +75,35 @@ func TestARejectedProtectionStopsNoWrite(t *testing.T) {
 		w.wantRows("Users", "a|A|1")
 		w.wantFindings(q, fenceTitle+": the sheet is not protected: call Initialize, or protect it")
 	})
+}
+
+func TestTheWarningAboutProtectionNamesTheQuota(t *testing.T) {
+	const quota, unprotected = "was not checked or renewed", "not protected as configured"
+	tests := map[string]struct {
+		fault sheetstest.Fault
+		want  string
+	}{
+		"throttled":                    {sheetstest.Fault{Kind: sheetstest.TooManyRequests}, quota},
+		"out of time during a retry":   {sheetstest.Fault{Kind: sheetstest.TooManyRequests, Delay: 7 * time.Second}, quota},
+		"refused":                      {sheetstest.Fault{Kind: sheetstest.Internal}, unprotected},
+		"out of time during an outage": {sheetstest.Fault{Kind: sheetstest.Unavailable, Delay: 7 * time.Second}, unprotected},
+	}
+
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			log := captureLog(t)
+			one(t, func(w world) {
+				w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault {
+					if bytes.Contains(c.Body, []byte("addProtectedRange")) {
+						return test.fault
+					}
+					return sheetstest.Fault{}
+				})
+				w.start()
+			})
+
+			assert.Equal(t, strings.Count(log.String(), "WARN"), 1)
+			assert.Contains(t, log.String(), test.want)
+		})
+	}
 }
