@@ -1,8 +1,13 @@
 // Package memory stores records, logs and their views in memory, for tests and demos.
 //
-// [Store] has one view object per record, [RowStore] one view row per entry, and [LogStore] keeps
-// logs. They implement the interfaces of package backends, without durability. Use package faults
-// to inject failures.
+// An outbox gets such a store from outbox.InMemory, so its program need not import this package:
+//
+//	table := outbox.InMemory[Receipt]()
+//	wallets, err := outbox.Open(write, table, Deposit.Key, outbox.Options{})
+//
+// For other pipelines, [Store] has one view object per record, [RowStore] one view row per entry, and
+// [LogStore] keeps logs. They implement the interfaces of package backends, without durability. Use
+// package faults to inject failures.
 //
 // # Concurrency
 //
