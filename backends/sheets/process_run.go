@@ -85,6 +85,10 @@ func (q *Queue) Resume(ctx context.Context) (map[string]error, error) {
 // spreadsheet is at least half full. About once a minute, it warns if further transactions have failed, unless
 // their code is [CodeConflict], [CodeDependencyFailed] or [CodeDiscarded].
 //
+// A job that exits after its writes leaves Run no time to sync or clean up. Let it call [Queue.SyncProjection] for
+// each table, and [Queue.Cleanup], before [Queue.Close]. With SyncSweeper, a Close within a minute of the start of Run
+// warns of the configured tables whose visible sheets are behind, unless the process has asked for their sync.
+//
 // Syncs and cleanups give precedence to callers. While Run syncs, a tenth of the write quota and a
 // fifth of the read quota are set aside for them, and beyond that they use only what callers leave.
 // The exception is the comparison of a large visible sheet, once it has taken a minute or while a call of
@@ -93,6 +97,7 @@ func (q *Queue) Run(ctx context.Context, sweeper func(*projected.Sweeper[string,
 	if q.config.Sync == SyncSweeper {
 		release := q.pacer.Reserve()
 		defer release()
+		q.shortRun.noteRun()
 	}
 
 	every := schedule.Spaced(15 * time.Second).Jittered()

@@ -123,6 +123,7 @@ type Queue struct {
 	pauses    sync.WaitGroup // the goroutines of Queue.pauseLane
 	endPauses context.CancelFunc
 	warned    sync.Map // the names of the tables that Queue.warnOfSize has logged
+	shortRun  shortRunWatch
 
 	mu         sync.Mutex
 	applyNext  bool          // guarded by mu: the last commit appended transactions that the next one applies

@@ -41,13 +41,14 @@ func (q *Queue) Submit(ctx context.Context, tx Transaction) (Outcome, error) {
 }
 
 // Close makes every later [Queue.Submit] fail, and blocks until those in flight have ended or ctx
-// ends. See [ferry.Ferry.Close]. The other methods keep working.
+// ends. See [ferry.Ferry.Close]. The other methods keep working. [Queue.Run] says what a short job must do first.
 func (q *Queue) Close(ctx context.Context) error {
 	q.endPauses()
 	if err := q.lanes.Close(ctx); err != nil {
 		return err
 	}
 	q.pauses.Wait()
+	q.warnOfShortRun(ctx)
 	return nil
 }
 

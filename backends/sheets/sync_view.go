@@ -181,13 +181,19 @@ func (q *Queue) behindTables(ctx context.Context) iter.Seq2[string, error] {
 			return
 		}
 		for _, name := range st.meta.logicals() {
-			var p projectionState
-			_, invalid := st.meta.load(stateKey+name, &p)
-			if _, unready := st.meta.ready(name); invalid == nil && unready == nil && p.Synced < p.Changed && !yield(name, nil) {
+			if st.isBehind(name) && !yield(name, nil) {
 				return
 			}
 		}
 	}
+}
+
+// isBehind reports whether a table has changed since its last sync.
+func (st *state) isBehind(table string) bool {
+	var p projectionState
+	_, invalid := st.meta.load(stateKey+table, &p)
+	_, unready := st.meta.ready(table)
+	return invalid == nil && unready == nil && p.Synced < p.Changed
 }
 
 // SyncProjection updates a table's visible sheet from its canonical sheet, and blocks until that is
@@ -211,12 +217,14 @@ func (q *Queue) behindTables(ctx context.Context) iter.Seq2[string, error] {
 // A renamed visible sheet is still found, and a deleted one is recreated. The error has
 // [CodeSheetNotFound] if the table is not set up.
 func (q *Queue) SyncProjection(ctx context.Context, sheet string) error {
+	q.shortRun.noteSync(sheet)
 	return q.sync(ctx, sheet, q.clock.Add(1), syncRequested)
 }
 
 // ResyncProjection is [Queue.SyncProjection] that also runs if no transaction has changed the
 // table. Use it to undo manual edits.
 func (q *Queue) ResyncProjection(ctx context.Context, sheet string) error {
+	q.shortRun.noteSync(sheet)
 	return q.sync(ctx, sheet, q.clock.Add(1), syncForced)
 }
 

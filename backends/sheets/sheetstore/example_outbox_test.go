@@ -47,11 +47,12 @@ func serveLedger(ctx context.Context, service *sheetsv4.Service, id string, quot
 	if err != nil {
 		return err
 	}
+	cleanup := sheets.CleanupOptions{DiscardConflictsAfter: time.Hour}
 	queue := sheets.Open(service, id, sheets.Config{
 		Tables:  layout.Tables(),
 		Quota:   quota, // 0 is Google's default.
 		Sync:    sheets.SyncSweeper,
-		Cleanup: &sheets.CleanupOptions{DiscardConflictsAfter: time.Hour},
+		Cleanup: &cleanup,
 	})
 	defer queue.Close(ctx)
 	if err := queue.Initialize(ctx); err != nil {
@@ -74,7 +75,18 @@ func serveLedger(ctx context.Context, service *sheetsv4.Service, id string, quot
 		return err
 	}
 	handle(wallets)
-	return wallets.Close(ctx)
+	if err := wallets.Close(ctx); err != nil {
+		return err
+	}
+
+	// A job that exits after its writes leaves Run no time for these.
+	for _, table := range layout.Tables() {
+		if err := queue.SyncProjection(ctx, table.Name); err != nil {
+			return err
+		}
+	}
+	_, err = queue.Cleanup(ctx, cleanup)
+	return err
 }
 
 // A pipeline of package outbox keeps a balance per account and a row per deposit.
@@ -87,7 +99,8 @@ func Example_outbox() {
 	}
 
 	const noQuota = -1
-	err = serveLedger(ctx, service, server.Create("Ledger"), noQuota, func(wallets *Wallets) {
+	spreadsheet := server.Create("Ledger")
+	err = serveLedger(ctx, service, spreadsheet, noQuota, func(wallets *Wallets) {
 		for _, id := range []string{"a", "b", "a", ""} {
 			outcome, err := wallets.Submit(ctx, Deposit{id, "ann", 500, time.Now()})
 			if failure.IsBadInput(err) {
@@ -100,9 +113,11 @@ func Example_outbox() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	fmt.Println("visible rows:", len(server.Rows(spreadsheet, "accounts rows")[1:]))
 	// Output:
 	// 500 <nil> <nil>
 	// 1000 <nil> <nil>
 	// 500 <nil> <nil>
 	// the deposit "" is a bad input
+	// visible rows: 2
 }
