@@ -10,7 +10,7 @@ import (
 type Adjustment struct {
 	Account, ID string
 	// Excess is the state's balance minus the sum of the entries. Postings do not change that difference, but you
-	// must read both in one statement, as docs/sql.md#states-of-an-outbox does.
+	// must read both in one statement, as adjust_test.go does.
 	Excess int64
 }
 
