@@ -5,6 +5,7 @@
 // sweeper, one operation at a time and with faults, and [Stress] lets many goroutines use the store
 // at once. The first two check every operation against the same laws, in a session. [Expire] then
 // makes requests fail inside the user's functions, and [Backlog] lets many rows wait for one projection.
+// [Overtake] puts a second writer between the requests of one commit.
 //
 // Faults outside of the store are made by the caller of this package. A [Witness] compares what
 // writers were acknowledged with what the store still holds, a [Wire] makes calls through a network

@@ -126,7 +126,9 @@ var (
 // The laws for many goroutines at once.
 var (
 	AddUp = Law{"acknowledged increments add up",
-		"A writer has overwritten the entries of another, or written an entry twice. Compare the fence and write in one atomic step, not in a read and a write."}
+		"A writer has overwritten the entries of another, or written an entry twice. Compare the fence and write in one atomic step, not in a read and a write. Do not fetch the new fence with a read after the write."}
+	OwnFence = Law{"a commit returns its own fence",
+		"Take the new fence, or token, from the reply of the write, or choose it before the write. A read after the write may return that of another writer, whose inputs are then lost. This applies to the Write of a fold, to Table.Swap and to the commit of outbox.Atomic."}
 	OneLands = Law{"one of many projections lands",
 		"If several goroutines project the same record, exactly one may succeed. Compare the fence and clear the marker in one atomic step."}
 	Neighbours = Law{"keys do not disturb one another",
