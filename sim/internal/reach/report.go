@@ -18,7 +18,8 @@ var (
 	}
 	Holds = kit.Law{
 		Name: "the invariant holds",
-		Fix:  "The step probably has to reject the last of these inputs. The inputs of different callers can commit in any order.",
+		Fix: "Look at what the step has made of the last of these inputs: it may compute a wrong result, or have to reject that input. " +
+			"The inputs of different callers can commit in any order.",
 	}
 )
 
