@@ -135,5 +135,5 @@ func plan(o demo.Options) faults.Plan {
 	rough := slow
 	rough.Lost = faults.Rate{P: 0.01}
 	throttled := faults.Mix{Throttle: faults.Rate{N: 1, M: 9}, Lost: faults.Rate{P: 0.01}}
-	return faults.Plan{Seed: o.Seed, Read: slow, Commit: rough, Put: throttled, Clear: slow, Hook: demo.CountViewWrite}
+	return faults.Plan{Seed: o.Seed, Read: slow, Commit: rough, Put: throttled, Clear: slow, Hook: o.CountViewWrite}
 }

@@ -125,5 +125,5 @@ var slow = faults.Mix{Latency: faults.Latency{Min: time.Millisecond, Max: 3 * ti
 func plan(o demo.Options) faults.Plan {
 	rough := slow
 	rough.Throttle, rough.Lost, rough.Late = faults.Rate{P: 0.02}, faults.Rate{P: 0.01}, faults.Rate{P: 0.005}
-	return faults.Plan{Seed: o.Seed, Read: slow, Commit: rough, Project: rough, Hook: demo.CountViewWrite}
+	return faults.Plan{Seed: o.Seed, Read: slow, Commit: rough, Project: rough, Hook: o.CountViewWrite}
 }

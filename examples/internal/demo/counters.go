@@ -35,7 +35,11 @@ var Lanes = ferry.Config{Observer: ferry.Observer{BatchEnded: func(_ context.Con
 func CountRetry(error, time.Duration) { retries.Add(1) }
 
 // CountViewWrite is a hook for a [faults.Plan]. It counts each row or object that is sent to the view, by its fault.
-func CountViewWrite(event faults.Event) {
+func (o Options) CountViewWrite(event faults.Event) {
+	if o.Witness != nil {
+		o.Witness(event)
+	}
+
 	isViewWrite := event.Op == faults.Put || event.Op == faults.Project
 	if !isViewWrite || event.Landed {
 		return

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/examples/internal/ledger"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -29,6 +30,9 @@ type Options struct {
 	Outage, Think          time.Duration
 	Seed                   uint64
 	Input, Store           string
+
+	// Witness is no flag. A test sets it to get the events of [Options.CountViewWrite] too.
+	Witness func(faults.Event)
 }
 
 // Outcome is what a client is told of an entry.

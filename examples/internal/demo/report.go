@@ -37,11 +37,11 @@ func printViewWrites(w io.Writer) {
 	accepted, throttled, unanswered, down := viewAccepted.Load(), viewThrottled.Load(), viewUnanswered.Load(), viewDown.Load()
 
 	if up := accepted + throttled + unanswered; up > 0 { // Only some examples use CountViewWrite.
-		fmt.Fprintf(w, "Writes to the view while it was up\t%d\n", up)
+		fmt.Fprintf(w, "Rows or objects sent to the view while it was up\t%d\n", up)
 		fmt.Fprintf(w, "  accepted, including repeats that changed nothing\t%d\n", accepted)
 		fmt.Fprintf(w, "  rejected by its throttle\t%d\n", throttled)
 		fmt.Fprintf(w, "  left without a reply\t%d\n", unanswered)
-		fmt.Fprintf(w, "Writes tried while it was down\t%d\n", down)
+		fmt.Fprintf(w, "Rows or objects sent while it was down\t%d\n", down)
 	}
 	fmt.Fprintf(w, "Sweeper's attempts to catch a view up\t%d\n", visits.Load())
 }
