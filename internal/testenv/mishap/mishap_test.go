@@ -87,12 +87,12 @@ func TestAwaitSaysWhatWasWrong(t *testing.T) {
 	}
 }
 
-// mount returns a new disk, nil if this machine cannot have one.
+// mount returns a new disk. It skips the test if this machine cannot have one.
 func mount(t *testing.T) *mishap.Disk {
 	t.Helper()
 	disk, err := mishap.DiskFor(t, t.TempDir())
 	if err != nil {
-		t.Logf("not tried: %v", err)
+		t.Skipf("not tried: %v", err)
 	}
 	return disk
 }
@@ -100,9 +100,6 @@ func mount(t *testing.T) *mishap.Disk {
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	disk := mount(t)
-	if disk == nil {
-		return
-	}
 	assert.Must(t, disk.Fill())
 	path, content := filepath.Join(disk.Dir, "file"), make([]byte, 100_000)
 	if err := os.WriteFile(path, content, 0o600); !errors.Is(err, syscall.ENOSPC) {
@@ -117,9 +114,6 @@ func TestFullDisk(t *testing.T) {
 func TestFreeWhileTheBallastIsOpen(t *testing.T) {
 	t.Parallel()
 	disk := mount(t)
-	if disk == nil {
-		return
-	}
 
 	assert.Must(t, disk.Fill())
 	inherited, err := os.Open(filepath.Join(disk.Dir, "ballast"))
@@ -135,9 +129,6 @@ func TestFreeWhileTheBallastIsOpen(t *testing.T) {
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
 	disk := mount(t)
-	if disk == nil {
-		return
-	}
 	unsynced := filepath.Join(disk.Dir, "unsynced")
 	assert.Must(t, os.WriteFile(unsynced, []byte("x"), 0o600))
 	path := filepath.Join(disk.Dir, "file")
@@ -163,8 +154,7 @@ func TestSyncs(t *testing.T) {
 		p := start(t, filepath.Join(t.TempDir(), "file"))
 		syncs, err := p.HarmSyncs(harm, filepath.Join(t.TempDir(), "log"))
 		if errors.Is(err, mishap.ErrUnable) {
-			t.Logf("not tried: %v", err)
-			return
+			t.Skipf("not tried: %v", err)
 		}
 		assert.Must(t, err)
 		err = p.Await(10, patience)
