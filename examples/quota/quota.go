@@ -1,9 +1,17 @@
-// Package quota shows how to stay within the request quota of a store that answers 429 beyond it.
-// Run it with go test.
+// Package quota shows two ways to use a store that answers 429 beyond its request quota. Run it with go test.
 //
-// Retries alone do not cope with a quota. Under overload thousands of batches back off, their reads use the
-// quota up, and hardly any commit follows. A limiter in the store's functions makes batches wait instead,
-// while they hold their concurrency slots.
+// The retries of a pipeline do not cope with a quota. Under overload each batch starts again from its read,
+// the reads use the quota up, and hardly any commit follows.
+//
+// # Retry
+//
+// [Table] puts throttle.Retry around each request to a small HTTP store. Start with that: it works with the default
+// lanes, and you need not know the quota. Under overload the store refuses about one request for each that it serves.
+//
+// # A limiter
+//
+// [Limited] waits for a rate limiter, so that the store refuses nothing. Choose it if refusals are billed or punished,
+// if the quota is per minute, or below five requests a second per process. Batches hold their concurrency slots while they wait.
 //
 // Keep those slots few: set MaxInFlight to the limiter's rate times the mean duration of a request, rounded
 // up, plus one. That uses the whole quota. Further batches would only queue at the limiter, also between their
