@@ -29,6 +29,7 @@ func TestReplicasDoTheJob(t *testing.T) {
 		replicaSuite("postgres", "PostgreSQL", postgresHost(0), againstTransaction(3, 20)),
 		replicaSuite("refusals", "PostgreSQL", checkingHost(0), refusing(10)),
 		replicaSuite("typed", "PostgreSQL", checkingHost(0), typedLoad(1, 8, 20)),
+		replicaSuite("hot", "PostgreSQL", checkingHost(0), typedLoad(3, 8, 1)),
 		replicaSuite("sqlite", "SQLite", sqliteHost, threeAgainstOne),
 	} {
 		results, err := s.Run(t.Context(), io.Discard, os.TempDir(), quick)
