@@ -21,7 +21,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// These tests wait in real time, for the backoff of the SDK's default retries.
+// These tests wait in real time, for the backoff of the SDK's retries and of throttle.Retry.
 
 type lanes = *ferry.Ferry[string, posting, outbox.Outcome[line]]
 

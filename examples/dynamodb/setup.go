@@ -13,16 +13,14 @@ import (
 // pendingIndex is a sparse index: it has only the pending records, so a scan of it is cheap.
 const pendingIndex = "pending"
 
-// open returns a table whose client has the SDK's default retries, and uses only this endpoint and these credentials.
-// On AWS you would pass the result of config.LoadDefaultConfig to dynamodb.NewFromConfig instead.
-//
-// Those retries wait up to seven seconds on a throttled row, and the next batch of its account waits with them.
+// open returns a table whose client uses only this endpoint and these credentials.
+// On AWS you would pass the result of config.LoadDefaultConfig to dynamodb.NewFromConfig instead, and keep leaveThrottlesToRetry.
 func open(s settings) *table {
 	client := dynamodb.New(dynamodb.Options{
 		BaseEndpoint: &s.endpoint,
 		Region:       s.region,
 		Credentials:  aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return s.credentials, nil }),
-	})
+	}, leaveThrottlesToRetry)
 	return &table{client: client, name: s.table, timeout: 10 * time.Second}
 }
 

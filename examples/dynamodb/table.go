@@ -21,7 +21,7 @@ import (
 type table struct {
 	client  *dynamodb.Client
 	name    string
-	timeout time.Duration // of one request, with the SDK's retries
+	timeout time.Duration // of one attempt of throttle.Retry, with the SDK's retries
 }
 
 var _ outbox.Table[line] = (*table)(nil)
@@ -104,6 +104,7 @@ func (t *table) Find(ctx context.Context, key string, ids []string) (map[string]
 		}
 
 		// A throttled or large read succeeds in part. Taking the rest for absent would book duplicates again.
+		// Each such reply answers at least one key, because DynamoDB returns a throttle if it can answer none.
 		keys = out.UnprocessedKeys[t.name].Keys
 		if len(keys) == 0 {
 			return rows, nil
@@ -144,13 +145,4 @@ func (t *table) putIfAbsent(it item) *dynamodb.PutItemInput {
 func conditionFailed(err error) bool {
 	_, failed := errors.AsType[*types.ConditionalCheckFailedException](err)
 	return failed
-}
-
-// send makes a request with a timeout, so that a connection that hangs leaves time for another attempt.
-func send[In, Out any](
-	ctx context.Context, timeout time.Duration, request func(context.Context, In, ...func(*dynamodb.Options)) (Out, error), in In,
-) (Out, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return request(ctx, in)
 }
