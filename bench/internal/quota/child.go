@@ -42,7 +42,7 @@ func (r round) runInChild(ctx context.Context) (load.Sample, error) {
 	return sample, err
 }
 
-// ServeIfChild returns at once, unless [Section] has started this process. Then it prints the sample of a round, and exits.
+// ServeIfChild returns at once, unless a section of this package has started this process. Then it prints the sample of a round, and exits.
 func ServeIfChild() {
 	order := os.Getenv(roundVariable)
 	if order == "" {

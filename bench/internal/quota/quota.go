@@ -1,4 +1,5 @@
 // Package quota counts the requests that each design spends on a store with a quota, in virtual time.
+// It also measures what each design achieves if the store refuses the requests beyond that quota.
 package quota
 
 import (
@@ -55,8 +56,12 @@ func suiteWorkloads() []suite.Workload {
 	return all
 }
 
-// startSession gives all contenders the same seeds: the first round of each has 1, the second 2, and so on.
 func startSession(_ context.Context, _ string, config suite.Config) (suite.Session, error) {
+	return newSession(workloads, publishedRound, config), nil
+}
+
+// newSession gives all contenders the same seeds: the first round of each has 1, the second 2, and so on.
+func newSession(workloads []workload, newRound func(w workload, contender string, seed uint64) round, config suite.Config) suite.Session {
 	seeds := map[[2]string]uint64{}
 
 	measure := func(ctx context.Context, w suite.Workload, contender string) (load.Sample, error) {
@@ -64,13 +69,13 @@ func startSession(_ context.Context, _ string, config suite.Config) (suite.Sessi
 		seeds[cell]++
 
 		i := slices.IndexFunc(workloads, func(known workload) bool { return known.Name == w.Name })
-		r := publishedRound(workloads[i], contender, seeds[cell])
+		r := newRound(workloads[i], contender, seeds[cell])
 		if config.Quick {
 			r.Lasts = quicklyLasts
 		}
 		return r.runInChild(ctx)
 	}
-	return suite.Session{Round: measure, Close: func() error { return nil }}, nil
+	return suite.Session{Round: measure, Close: func() error { return nil }}
 }
 
 func publishedRound(w workload, contender string, seed uint64) round {
@@ -79,12 +84,15 @@ func publishedRound(w workload, contender string, seed uint64) round {
 
 func summarize(t *report.Tables, r suite.Result) {
 	for _, c := range r.Contenders {
-		cell := r.Count(c, perInput).String()
-
-		failed := r.Count(c, percentFailed).Median()
-		if failed >= 0.5 {
-			cell += fmt.Sprintf(" (%.0f%%)", failed)
-		}
-		t.Row("requests per input", r.Workload).Set(c, cell)
+		t.Row("requests per input", r.Workload).Set(c, r.Count(c, perInput).String()+failedCalls(r, c))
 	}
+}
+
+// failedCalls returns the end of a cell: the share of the calls that have failed, unless it rounds to zero.
+func failedCalls(r suite.Result, contender string) string {
+	failed := r.Count(contender, percentFailed).Median()
+	if failed <= 0.5 {
+		return ""
+	}
+	return fmt.Sprintf(" (%.0f%%)", failed)
 }

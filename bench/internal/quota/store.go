@@ -2,6 +2,7 @@ package quota
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"maps"
 	"math/rand/v2"
@@ -37,7 +38,9 @@ type storedRecord struct {
 
 // store is a remote store in memory, which counts its requests.
 type store struct {
-	latency time.Duration // The mean of a round trip.
+	latency     time.Duration // The mean of a round trip.
+	allowance   *rate.Limiter // The store refuses the requests beyond it.
+	bulkInserts bool          // An Insert takes one request, and not one for each row.
 
 	// mu guards all fields below.
 	mu       sync.Mutex
@@ -45,18 +48,22 @@ type store struct {
 	records  map[string]storedRecord
 	rows     map[input]row
 	writes   int            // It makes the tokens.
-	requests map[string]int // By their kind.
+	requests map[string]int // Those that were served, by their kind.
+	refused  int
 }
 
 func newStore(latency time.Duration, seed uint64) *store {
 	return &store{
-		latency:  latency,
-		random:   rand.New(rand.NewPCG(seed, 0)),
-		records:  map[string]storedRecord{},
-		rows:     map[input]row{},
-		requests: map[string]int{},
+		latency:   latency,
+		allowance: unlimited(),
+		random:    rand.New(rand.NewPCG(seed, 0)),
+		records:   map[string]storedRecord{},
+		rows:      map[input]row{},
+		requests:  map[string]int{},
 	}
 }
+
+func unlimited() *rate.Limiter { return rate.NewLimiter(rate.Inf, 0) }
 
 // oneWay returns how long a request or its reply travels: half of the latency, give or take a fifth.
 func (s *store) oneWay() time.Duration {
@@ -71,26 +78,69 @@ func (s *store) oneWay() time.Duration {
 type client struct {
 	store   *store
 	limiter *rate.Limiter
+	resend  resender
 }
 
 func (s *store) connect(requestsPerSecond float64) *client {
-	return &client{s, rate.NewLimiter(rate.Limit(requestsPerSecond), burst)}
+	return &client{s, rate.NewLimiter(rate.Limit(requestsPerSecond), burst), neverResend}
 }
 
-// send waits for the limiter, and makes one request. apply runs under the store's lock.
+// errThrottled is the status 429, without a Retry-After.
+var errThrottled = errors.New("too many requests")
+
+// send makes a request. If the store serves it, apply runs under the store's lock.
 func (c *client) send(ctx context.Context, kind string, apply func(s *store)) error {
+	_, err := c.resend(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, c.sendOnce(ctx, kind, apply) })
+	return err
+}
+
+// sendOnce waits for the limiter, and makes one attempt.
+func (c *client) sendOnce(ctx context.Context, kind string, apply func(s *store)) error {
 	if err := c.limiter.Wait(ctx); err != nil {
 		return &backends.Error{Op: kind, Class: backends.ErrRefused, Err: err}
 	}
 	time.Sleep(c.store.oneWay())
-
-	c.store.mu.Lock()
-	c.store.requests[kind]++
-	apply(c.store)
-	c.store.mu.Unlock()
-
+	err := c.store.serve(kind, apply)
 	time.Sleep(c.store.oneWay())
+	return err
+}
+
+func (s *store) serve(kind string, apply func(s *store)) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if !s.allowance.Allow() {
+		s.refused++
+		return &backends.Error{Op: kind, Class: backends.ErrRefused, Err: errThrottled}
+	}
+	s.requests[kind]++
+	apply(s)
 	return nil
+}
+
+// swapLocked returns the next token, or "" after a conflict.
+func (s *store) swapLocked(key, token string, body []byte, pending bool) string {
+	if s.records[key].token != token {
+		return ""
+	}
+
+	s.writes++
+	next := strconv.Itoa(s.writes)
+	s.records[key] = storedRecord{body, next, pending}
+	return next
+}
+
+func (s *store) hasRowLocked(key, id string) bool {
+	_, exists := s.rows[input{key, id}]
+	return exists
+}
+
+func (s *store) insertLocked(key string, entries ...entry) {
+	for _, e := range entries {
+		if !s.hasRowLocked(key, e.ID) {
+			s.rows[input{key, e.ID}] = e.Row
+		}
+	}
 }
 
 func (c *client) Get(ctx context.Context, key string) (body []byte, token string, err error) {
@@ -100,32 +150,44 @@ func (c *client) Get(ctx context.Context, key string) (body []byte, token string
 }
 
 func (c *client) Swap(ctx context.Context, key, token string, body []byte, pending bool) (next string, err error) {
-	err = c.send(ctx, "swap", func(s *store) {
-		if s.records[key].token == token {
-			s.writes++
-			next = strconv.Itoa(s.writes)
-			s.records[key] = storedRecord{body, next, pending}
-		}
-	})
+	err = c.send(ctx, "swap", func(s *store) { next = s.swapLocked(key, token, body, pending) })
 	if err == nil && next == "" {
 		return "", &backends.Error{Op: "swap", Class: backends.ErrConflict}
 	}
 	return next, err
 }
 
-// Insert takes one request for each row.
+// swapWithRows is the request of [outbox.Atomic].
+func (c *client) swapWithRows(ctx context.Context, key, token string, body []byte, entries []entry) (next string, err error) {
+	err = c.send(ctx, "transaction", func(s *store) {
+		if slices.ContainsFunc(entries, func(e entry) bool { return s.hasRowLocked(key, e.ID) }) {
+			return
+		}
+
+		next = s.swapLocked(key, token, body, false)
+		if next != "" {
+			s.insertLocked(key, entries...)
+		}
+	})
+	if err == nil && next == "" {
+		return "", &backends.Error{Op: "transaction", Class: backends.ErrConflict}
+	}
+	return next, err
+}
+
 func (c *client) Insert(ctx context.Context, key string, entries []entry) []error {
+	if c.store.bulkInserts {
+		err := c.send(ctx, "insert", func(s *store) { s.insertLocked(key, entries...) })
+		return slices.Repeat([]error{err}, len(entries))
+	}
+
 	errs := make([]error, len(entries))
 
 	var requests errgroup.Group
 	requests.SetLimit(insertsAtOnce)
 	for i, e := range entries {
 		requests.Go(func() error {
-			errs[i] = c.send(ctx, "insert", func(s *store) {
-				if _, exists := s.rows[input{key, e.ID}]; !exists {
-					s.rows[input{key, e.ID}] = e.Row
-				}
-			})
+			errs[i] = c.send(ctx, "insert", func(s *store) { s.insertLocked(key, e) })
 			return nil
 		})
 	}

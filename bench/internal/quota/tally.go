@@ -2,7 +2,6 @@ package quota
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -13,9 +12,10 @@ import (
 
 // The names of the figures in a sample.
 const (
-	perInput      = "requests per input"
-	percentFailed = "% failed"
-	percentNoRow  = "% without a row yet"
+	perInput         = "requests per input"
+	percentFailed    = "% failed"
+	percentNoRow     = "% without a row yet"
+	refusedPerServed = "refused per served"
 )
 
 // tally has what the callers got.
@@ -28,8 +28,8 @@ type tally struct {
 }
 
 // submit makes one call, and reports whether its input was accepted.
-func (t *tally) submit(via process, in input) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func (t *tally) submit(via process, in input, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	began := time.Now()
 	hasRow, err := via.submit(ctx, in)
@@ -51,13 +51,11 @@ func (t *tally) submit(via process, in input) bool {
 }
 
 // sample returns the figures, once all callers have returned. It fails if a row is missing that a caller was told of.
-func (t *tally) sample(remote *store, took time.Duration) (load.Sample, error) {
+// withCosts adds the served requests per accepted input.
+func (t *tally) sample(remote *store, took time.Duration, withCosts bool) (load.Sample, error) {
 	remote.mu.Lock()
 	defer remote.mu.Unlock()
 
-	if t.accepted == 0 {
-		return load.Sample{}, errors.New("no input was accepted")
-	}
 	for _, in := range t.withRow {
 		if _, exists := remote.rows[in]; !exists {
 			return load.Sample{}, fmt.Errorf("input %s of key %s has no row", in.id, in.key)
@@ -66,11 +64,18 @@ func (t *tally) sample(remote *store, took time.Duration) (load.Sample, error) {
 
 	accepted := float64(t.accepted)
 	counts := map[string]float64{percentFailed: 100 * float64(t.failed) / float64(len(t.latencies))}
+	served := 0
 	for kind, n := range remote.requests {
-		counts[kind+" per input"] = float64(n) / accepted
-		counts[perInput] += float64(n) / accepted
+		served += n
+		if withCosts {
+			counts[kind+" per input"] = float64(n) / accepted
+			counts[perInput] += float64(n) / accepted
+		}
 	}
-	if len(remote.rows) > 0 {
+	if remote.refused > 0 {
+		counts[refusedPerServed] = float64(remote.refused) / float64(served)
+	}
+	if len(remote.rows) > 0 && accepted > 0 {
 		counts[percentNoRow] = 100 * (1 - float64(len(t.withRow))/accepted)
 	}
 

@@ -1,0 +1,93 @@
+package quota
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/goferry/goferry/bench/internal/report"
+	"github.com/goferry/goferry/bench/internal/suite"
+)
+
+var (
+	thousandKeys   = workload{Name: "1 process on 1000 keys", Processes: 1, Keys: 1000}
+	sharedThousand = workload{Name: "3 processes on 1000 keys", Processes: 3, Keys: 1000}
+	job            = workload{Name: "A job of 1000 inputs", Processes: 1, Keys: 500, Arrivals: allAtOnce}
+	afterSpike     = workload{Name: "30 s after a spike", Processes: 1, Keys: 10_000, Arrivals: withSpike}
+
+	refusingWorkloads = []workload{twentyKeys, thousandKeys, sharedKeys, sharedThousand, job, afterSpike}
+)
+
+// Refusing compares outboxes with a loop on a store that answers 429. Its program must call [ServeIfChild] first.
+var Refusing = suite.Section{
+	Name:    "quota-refusing",
+	Suites:  refusingSuites([]string{"loop", "outbox", "outbox" + withLimiter, "outbox" + withRetry, "Atomic" + withRetry}),
+	Rounds:  5,
+	Summary: summarizeRefusing,
+	Virtual: true,
+}
+
+// Pipelines compares throttle.Retry with a tuned limiter for each pipeline, on the store of [Refusing].
+var Pipelines = suite.Section{
+	Name:    "quota-pipelines",
+	Suites:  refusingSuites(withEachRemedy("outbox", "Atomic", "Rows", "fold")),
+	Rounds:  5,
+	Summary: summarizePipelines,
+	Page:    report.Readme,
+	Virtual: true,
+}
+
+func withEachRemedy(pipelines ...string) []string {
+	var names []string
+	for _, pipeline := range pipelines {
+		names = append(names, pipeline, pipeline+withLimiter, pipeline+withRetry)
+	}
+	return names
+}
+
+func refusingSuites(contenders []string) []suite.Suite {
+	var all []suite.Workload
+	for _, w := range refusingWorkloads {
+		all = append(all, suite.Workload{Name: w.Name, Contenders: contenders})
+	}
+
+	start := func(_ context.Context, _ string, config suite.Config) (suite.Session, error) {
+		return newSession(refusingWorkloads, refusingRound, config), nil
+	}
+	return []suite.Suite{{Name: "memory", Title: "A store that refuses", Workloads: all, Start: start}}
+}
+
+func refusingRound(w workload, contender string, seed uint64) round {
+	return round{
+		Workload: w, Contender: contender, Seed: seed, Lasts: time.Minute,
+		Quota: requestsPerSecond, Latency: 10 * time.Millisecond, Refusing: true,
+	}
+}
+
+func summarizeRefusing(t *report.Tables, r suite.Result) {
+	for _, c := range r.Contenders {
+		t.Row("inputs/s", r.Workload).Set(c, rateCell(r, c))
+	}
+}
+
+func summarizePipelines(t *report.Tables, r suite.Result) {
+	for _, c := range r.Contenders {
+		pipeline, remedy, hasRemedy := strings.Cut(c, "+")
+		if !hasRemedy {
+			remedy = "no remedy"
+		}
+		row := t.Row("inputs/s of "+pipeline, r.Workload)
+		row.Set(remedy, rateCell(r, c))
+
+		tuned := pipeline + withLimiter
+		if c == pipeline+withRetry && r.Samples[tuned] != nil {
+			row.Set("Retry/limiter", r.RatioTo(c, tuned).WithRange())
+			row.Set(refusedPerServed, fmt.Sprintf("%.1f", r.Count(c, refusedPerServed).Median()))
+		}
+	}
+}
+
+func rateCell(r suite.Result, contender string) string {
+	return fmt.Sprintf("%.1f", r.Rate(contender).Median()) + failedCalls(r, contender)
+}
