@@ -12,6 +12,7 @@ import (
 const (
 	ignoresContext = "needs requests that use the context which they are given"
 	rivalWasLate   = "a second writer was blocked or too slow: if each handle has a lock, set SecondHandle"
+	behindTimeout  = "requests that share one context with a timeout cannot be told apart"
 	requestFailed  = "a request failed"
 )
 

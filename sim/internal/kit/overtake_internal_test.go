@@ -23,6 +23,7 @@ type rereading struct {
 	takesRecord bool
 
 	derivesContext, ignoresContext, locks bool
+	hasTimeout, ignoresValues             bool
 	writeTime                             time.Duration
 }
 
@@ -33,7 +34,10 @@ func (d rereading) open() *Store {
 
 	request := func(ctx context.Context, apply func()) {
 		if !d.ignoresContext {
-			_, _ = ctx.Err(), ctx.Value(&mu) // As net/http does.
+			_ = ctx.Err()
+			if !d.ignoresValues {
+				_ = ctx.Value(&mu) // As net/http does.
+			}
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -48,6 +52,11 @@ func (d rereading) open() *Store {
 		if d.derivesContext {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithCancel(ctx)
+			defer cancel()
+		}
+		if d.hasTimeout {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, time.Hour)
 			defer cancel()
 		}
 		if d.locks {
@@ -102,6 +111,8 @@ func TestOvertake(t *testing.T) {
 		"a later fence after a creation": {store: rereading{takesFence: ifNew}, fails: true},
 		"a later fence after an update":  {store: rereading{takesFence: unlessNew}, fails: true},
 		"a derived context":              {store: rereading{takesFence: always, derivesContext: true}, fails: true},
+		"a timeout":                      {store: rereading{takesFence: always, hasTimeout: true}, fails: true},
+		"a timeout that hides requests":  {store: rereading{takesFence: always, hasTimeout: true, ignoresValues: true}, untried: behindTimeout},
 		"no context":                     {store: rereading{takesFence: always, ignoresContext: true}, untried: ignoresContext},
 		"both requests under a lock":     {store: rereading{takesFence: always, locks: true}, untried: rivalWasLate},
 		"a slow store":                   {store: rereading{writeTime: time.Minute}, untried: rivalWasLate},

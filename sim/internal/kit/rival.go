@@ -34,9 +34,20 @@ func (y yielding) Err() error {
 	return y.Context.Err()
 }
 
+// Deadline is called when the store derives a context with a timeout.
+func (y yielding) Deadline() (time.Time, bool) {
+	y.rival.hidden.Store(true)
+	return y.Context.Deadline()
+}
+
 func (y yielding) Value(key any) any {
 	y.rival.await(&y.rival.waitedInValue)
-	return y.Context.Value(key)
+
+	value := y.Context.Value(key)
+	if _, forPackageContext := value.(context.Context); !forPackageContext {
+		y.rival.hidden.Store(false)
+	}
+	return value
 }
 
 // rival is a writer that reads a record whenever another writer's commit yields, and overtakes that commit as soon as its
@@ -51,6 +62,9 @@ type rival struct {
 
 	// These are durations. A client may call Value hundreds of times, which must not use up the time of Done and Err.
 	waited, waitedInValue atomic.Int64
+
+	// hidden says that the commit may have derived a context with a timeout, and that no request has shown through it.
+	hidden atomic.Bool
 
 	mu        sync.Mutex
 	consulted bool // The commit has called Done or Err.
@@ -150,6 +164,8 @@ func (r *rival) untried() string {
 		return ignoresContext
 	case r.missed:
 		return rivalWasLate
+	case r.hidden.Load():
+		return behindTimeout
 	}
 	return ""
 }
