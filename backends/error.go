@@ -45,7 +45,7 @@ var (
 type Error struct {
 	// Op is the operation that failed: read, commit, list, project, missing, find, put, clear, view,
 	// rows, delete, lag, refuse, parked, unpark, and of logs entries, move, left, register, progress,
-	// discard, drop or trim.
+	// discard, drop or trim. Your own store may use any name, or none.
 	Op string
 	// Key is the key of the operation. It is nil for a listing, unless the listing failed for one
 	// key alone.

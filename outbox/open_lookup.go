@@ -19,8 +19,10 @@ import (
 // found is also false if the ID has been forgotten, and such an input would be applied again. That happens when its row is
 // removed. With a [Config].Window it happens when the row has been written and has left the window, even if the table still has it.
 //
-// Lookup reads the table, never the cache, and does not retry. On PostgreSQL with a synchronous standby, it returns a row
-// only once the standby has it. An error says nothing about the input. For an empty key or ID it wraps backends.ErrInvalid.
+// Lookup reads the table, never the cache, and adds no retries to the table's own. On PostgreSQL with a synchronous standby,
+// it returns a row only once the standby has it.
+//
+// An error says nothing about the input. For an empty key or ID it wraps backends.ErrInvalid.
 func (o *Outbox[S, I, Row]) Lookup(ctx context.Context, key, id string) (row Row, found bool, err error) {
 	row, found, err = o.lookup(ctx, key, id)
 	if err != nil {

@@ -46,14 +46,15 @@ func (o *Outbox[S, I, Row]) SubmitInOrder(ctx context.Context, inputs []I) ([]Ou
 // State returns the state of key, which includes every input that any process has committed. A key without a record has
 // the zero state, or that of [StartFrom].
 //
-// State reads the table, never the cache, and does not retry. It does not wait for PostgreSQL's synchronous standby, so a
-// failover can lose an input that the state includes, unless that input was acknowledged.
+// State reads the table, never the cache, and adds no retries to the table's own. It does not wait for PostgreSQL's synchronous
+// standby, so a failover can lose an input that the state includes, unless that input was acknowledged.
 func (o *Outbox[S, I, Row]) State(ctx context.Context, key string) (S, error) {
 	return o.state(ctx, key)
 }
 
 // Await blocks until the input with this key and ID has its row in the table, and returns Projected. It returns Committed
-// if ctx ends first, and Unknown at once if it does not find the input: see [projected.Provided.Await].
+// if ctx ends first, and Unknown at once if it does not find the input: see [projected.Provided.Await]. With an error,
+// Unknown says nothing about the input.
 func (o *Outbox[S, I, Row]) Await(ctx context.Context, key, id string) (projected.Status, error) {
 	return o.await(ctx, key, id)
 }

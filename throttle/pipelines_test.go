@@ -182,3 +182,17 @@ func TestL195ACrashIsRepairedDuringAnOverload(t *testing.T) {
 		}
 	})
 }
+
+// A quota that is reset each second serves most requests in a burst, so the window stays too wide. The manual's remedy is few slots.
+func TestFewSlotsSuitAQuotaThatIsResetEachSecond(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		used := map[time.Duration]int{}
+		s := refusing(func(r request) bool {
+			used[r.age/time.Second]++
+			return used[r.age/time.Second] > 60
+		})
+		submit := openOutbox(t, tableBehind(s), outbox.Options{Lanes: ferry.Config{MaxInFlight: 2}})
+
+		offer(load{perSecond: 40, lasts: 20 * time.Second, keys: 20}, submit).wantSuccessWithin(t, 3500*ms)
+	})
+}

@@ -33,7 +33,7 @@ func testStepOnTable(t *testing.T, engine durable.Engine) {
 	table := outbox.OnEngine[Movement](engine)
 
 	kit := sim.ForOutboxStep(inventory, wideStockChanges())
-	kit.Table = struct{ outbox.Table[Movement] }{table} // Without this wrapper, a refused row is only logged.
+	kit.Table = struct{ outbox.Table[Movement] }{table} // Without this wrapper, a refused row may only be logged.
 	kit.Key = func(int) string {
 		deleteTestKey(t, engine, "bolt")
 		return "bolt"
