@@ -58,7 +58,13 @@ func (cs calls) where(matches func(call) bool) calls {
 	return slices.DeleteFunc(slices.Clone(cs), func(c call) bool { return !matches(c) })
 }
 
-func (cs calls) failed() calls { return cs.where(func(c call) bool { return c.err != nil }) }
+func (cs calls) wantFewFailures(t *testing.T) {
+	t.Helper()
+	failed := cs.where(func(c call) bool { return c.err != nil })
+	if len(failed) > len(cs)/50 {
+		t.Errorf("%d of %d calls failed, want at most 2 %%: %v", len(failed), len(cs), failed[0].err)
+	}
+}
 
 // wantSuccessWithin checks that there are calls, and that each has succeeded within limit, in virtual time.
 func (cs calls) wantSuccessWithin(t *testing.T, limit time.Duration) {

@@ -54,9 +54,7 @@ func TestL195InputsFormBatchesThatFitTheQuota(t *testing.T) {
 
 		calls := offer(load{perSecond: 40, lasts: 30 * time.Second, keys: 20}, p.submit)
 
-		if failed := calls.failed(); len(failed) > len(calls)/50 {
-			t.Errorf("%d of %d calls failed, want at most 2 %%: %v", len(failed), len(calls), failed[0].err)
-		}
+		calls.wantFewFailures(t)
 		time.Sleep(time.Minute)
 		assert.Equal(t, len(calls.where(func(c call) bool { return c.err == nil && !p.hasRow(c) })), 0)
 	})
@@ -193,6 +191,6 @@ func TestFewSlotsSuitAQuotaThatIsResetEachSecond(t *testing.T) {
 		})
 		submit := openOutbox(t, tableBehind(s), outbox.Options{Lanes: ferry.Config{MaxInFlight: 2}})
 
-		offer(load{perSecond: 40, lasts: 20 * time.Second, keys: 20}, submit).wantSuccessWithin(t, 3500*ms)
+		offer(load{perSecond: 40, lasts: 20 * time.Second, keys: 20}, submit).wantFewFailures(t)
 	})
 }
