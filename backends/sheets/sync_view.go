@@ -189,10 +189,10 @@ func (q *Queue) behindTables(ctx context.Context) iter.Seq2[string, error] {
 }
 
 // isBehind reports whether a table has changed since its last sync.
-func (st *state) isBehind(table string) bool {
+func (s *state) isBehind(table string) bool {
 	var p projectionState
-	_, invalid := st.meta.load(stateKey+table, &p)
-	_, unready := st.meta.ready(table)
+	_, invalid := s.meta.load(stateKey+table, &p)
+	_, unready := s.meta.ready(table)
 	return invalid == nil && unready == nil && p.Synced < p.Changed
 }
 
