@@ -13,8 +13,8 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20270102112350-04fbe2b70b08
-	github.com/goferry/goferry/backends/etcd v0.0.0-20270101105625-73d587598db7
+	github.com/goferry/goferry v0.0.0-20270102192405-06892681009e
+	github.com/goferry/goferry/backends/etcd v0.0.0-20270102192405-06892681009e
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
 )
