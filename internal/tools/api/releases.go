@@ -22,6 +22,7 @@ var releases = []string{
 	"5125c02e695fd6d81abbf44c928324c1303975ee",
 	"33ba6ee43cd4e9f947c7107af28ca88b1fa0aa8b",
 	"655cd33ec0370924810290ddb94fce01af9ae742",
+	"94c99d169efd6f295b4a10fd2b37e8f5964c4498",
 }
 
 // redefined has the directories whose examples in 0.1 use a name that 0.2 defines differently. No code can satisfy
