@@ -3,6 +3,8 @@ package projected
 import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/internal/pipeline/logproof"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -22,6 +24,7 @@ func OnLogs[R backends.LogStore[K, S, ID, T], K comparable, I any, ID comparable
 	view LogView[R, K, ID, backends.Log[S, ID, T]],
 ) ProjectedWrite[R, *backends.Error, K, I, ID, backends.Log[S, ID, T], O] {
 	commit := fold.New[*backends.Error](id, R.Read, backends.LogStep(id, step, replay), view.Commit, retry).For(R.ReadFor)
+	landed.SetProof(&commit, func(_ R, _, next, now backends.Log[S, ID, T]) []ID { return logproof.Landed(next, now) })
 
 	write := New(commit, view.Pending, view.Project)
 	write.Find = view.Find

@@ -19,7 +19,7 @@ type layer struct {
 var layers = []layer{
 	{"tools", "audit cmd/ observe/ backends/sheets/ sim/ bench/ examples/ internal/tools/", "all"},
 	{"suites", "backends/durable/enginetest backends/internal/storetest/ backends/etcd/etcdtest backends/mongodb/mongotest " +
-		"backends/postgres/testdata/ internal/servicetest/ internal/outboxtest/", "all"},
+		"backends/postgres/testdata/ internal/servicetest/ internal/outboxtest/ internal/ordertest", "all"},
 	{"testing", "internal/assert internal/isolation internal/modules internal/testenv/", "service faults projected stores retries"},
 
 	{"service", ". internal/service/ internal/envelope internal/memengine internal/stable/admin internal/stable/erase internal/stable/listing internal/stable/stuck",
@@ -29,12 +29,12 @@ var layers = []layer{
 	{"projected", "projected", "fold contract helpers retries errors"},
 	{"ferry", "ferry internal/pipeline/lanedefaults", "helpers retries errors"},
 	{"throttle", "throttle", "retries errors"},
-	{"fold", "fold internal/pipeline/entryread", "retries errors"},
+	{"fold", "fold internal/pipeline/entryread internal/pipeline/landed", "retries errors"},
 
 	{"databases", "backends/sqlite backends/postgres/ backends/mongodb backends/etcd", "modules stores contract helpers retries errors"},
 	{"stores", "backends/durable/ backends/codec backends/memory backends/internal/ internal/stable/share internal/pipeline/enginecall",
 		"contract helpers retries errors"},
-	{"contract", "backends internal/pipeline/undecoded", "errors"},
+	{"contract", "backends internal/pipeline/undecoded internal/pipeline/logproof", "errors"},
 
 	{"helpers", "internal/pipeline/ internal/stable/congestion internal/stable/hint internal/stable/lazy internal/stable/rowstore", "retries errors"},
 	{"retries", "schedule internal/pipeline/blame internal/pipeline/callctx", "errors"},

@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/pipeline/landed"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/projected"
 )
@@ -105,6 +106,7 @@ func (s *Service) newWrite(view envelope.View) batchWrite {
 	commit := fold.New[*backends.Error](request.idempotencyKey, readCheckpoints, s.step, s.commit, s.model.Retry).For(s.load)
 	commit.Refs = request.referencedIDs
 	commit.Guess = s.guess
+	landed.SetProof(&commit, landedRequests)
 
 	pending := func(stored stream) bool { return view.Pending(stored.Log) }
 	project := func(store envelope.Store, ctx context.Context, key string, stored stream) (projected.Projection[string], error) {

@@ -1,0 +1,121 @@
+package fold
+
+import (
+	"context"
+	"slices"
+
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/pipeline/landed"
+)
+
+// This file keeps a batch in order after a lost write: one that has failed, but may have happened (ADR 0136).
+//
+// If that write has landed, the retry reads a record that has the batch's changes. An input that changed the record is then a
+// duplicate. But one that changed nothing has left no trace, and Step would decide it again, after the inputs behind it. For
+// example, [unlock, lock] on an open key would end with the unlock. So the retry keeps the earlier results where they are true:
+//
+//   - The leading inputs, those ahead of the first change, were decided on a record that the store did hold. Their results
+//     are true whether or not the write has landed, unless a failover has lost that record.
+//   - Later inputs were decided on a record that may never have existed. Their results need a [landed.Proof], which only
+//     logs and outboxes have.
+//
+// Step is never called just to find something out, because the step of a service changes its state in place.
+
+// maxLostWrites bounds what a call remembers during a long outage. Attempts that read the same record make the same write, so
+// the one that can still be proved is always among the last.
+const maxLostWrites = 4
+
+// proofSlot gives the field that FoldWrite embeds an unexported name.
+type proofSlot[R any, ID comparable, S any] = landed.Slot[R, ID, S]
+
+// changes says where in a batch the inputs have changed the record.
+type changes struct {
+	count int
+	first int // The index of the first input that has, if count is positive.
+}
+
+// add notes that the input at index i has changed the record.
+func (c *changes) add(i int) {
+	if c.count == 0 {
+		c.first = i
+	}
+	c.count++
+}
+
+// lostWrites is what a call remembers of its lost writes.
+type lostWrites[S, O any] struct {
+	leading     int                   // So many of the call's first results stand,
+	unconfirmed callctx.Confirmations // once these have succeeded.
+
+	provable []lostWrite[S, O]
+}
+
+// lostWrite is an attempt whose results stand if its write has landed.
+type lostWrite[S, O any] struct {
+	read, next  S
+	outs        []O
+	firstChange int
+}
+
+// noteLostWrite remembers the attempt that has tried to replace read with next.
+func (c *call[R, E, K, I, ID, S, O]) noteLostWrite(read, next *S, changed changes, seen *reads) {
+	leading := c.f.consistentInputs(c.inputs[:changed.first], seen.last, seen.foundBefore)
+	if leading > c.lost.leading {
+		c.lost.leading = leading
+		c.lost.unconfirmed = seen.last.Confirmations
+	}
+
+	laterUnchanged := len(c.inputs) - leading - changed.count
+	if laterUnchanged == 0 || landed.ProofOf(c.f) == nil {
+		return
+	}
+
+	if len(c.lost.provable) == maxLostWrites {
+		c.lost.provable = slices.Delete(c.lost.provable, 0, 1)
+	}
+	write := lostWrite[S, O]{read: *read, next: *next, outs: slices.Clone(c.outs), firstChange: changed.first}
+	c.lost.provable = append(c.lost.provable, write)
+}
+
+// keptResults says which inputs an attempt must not decide again. Their results are already in the call's outs.
+type keptResults struct {
+	leading int    // The first so many are kept.
+	proved  []bool // By input. It is nil unless a lost write has landed.
+}
+
+func (k keptResults) has(i int) bool { return i < k.leading || k.proved != nil && k.proved[i] }
+
+// keepResults returns the results that stand, now that the store has answered a read with record.
+func (c *call[R, E, K, I, ID, S, O]) keepResults(ctx context.Context, record *S) keptResults {
+	for _, write := range c.lost.provable {
+		added := landed.ProofOf(c.f)(c.env, write.read, write.next, *record)
+		if len(added) > 0 {
+			return c.restore(write, added)
+		}
+	}
+
+	// This follows the read, because during an outage it would fail although nothing is lost.
+	if c.lost.unconfirmed.Wait(ctx) != nil {
+		c.lost.leading = 0
+	}
+	c.lost.unconfirmed = nil
+	return keptResults{leading: c.lost.leading}
+}
+
+// restore takes up the results of a write that has landed. The inputs that it has added are left to Step, which answers them as
+// duplicates. Nothing needs confirming here, because the attempt confirms its own read, which includes that of the write.
+func (c *call[R, E, K, I, ID, S, O]) restore(write lostWrite[S, O], added []ID) keptResults {
+	copy(c.outs, write.outs)
+	c.lost.leading = min(c.lost.leading, write.firstChange)
+
+	isAdded := make(map[ID]bool, len(added))
+	for _, id := range added {
+		isAdded[id] = true
+	}
+
+	proved := make([]bool, len(c.inputs))
+	for i, input := range c.inputs {
+		proved[i] = !isAdded[c.f.ID(input)]
+	}
+	return keptResults{leading: write.firstChange, proved: proved}
+}
