@@ -49,6 +49,13 @@ func Stories() []Story {
 			Want:      []string{"w1: a projected", "[a]"},
 		},
 		{
+			Name:      "a retry does not reorder a batch",
+			Retries:   1,
+			Processes: []records.Process{{Name: "w1", Calls: []records.Call{records.Submit("k", "Ab").Needing("b")}}},
+			Script:    explore.Script{"w1 commit answer lost", "w1 read", "w1 project"},
+			Want:      []string{"w1: a projected (rejected), b projected", "[b]"},
+		},
+		{
 			Name:      "a late commit makes the retry conflict, and is found by the next",
 			Retries:   2,
 			Processes: []records.Process{Writer("w1", "a")},

@@ -40,6 +40,23 @@ func TestL180TheAnswersOfABatchFitOneOrder(t *testing.T) {
 	}
 }
 
+// One process submits the batch. In its order, it leads to the state of the scenario.
+func TestL197ABatchKeepsItsOrder(t *testing.T) {
+	through := outbox.Config{WriteThrough: true}
+
+	for name, s := range map[string]scenario{
+		"a rejection ahead of the changes": {batches: []string{"Bb", ""}, faults: 2, inOrder: "b"},
+		"rejections between them":          {batches: []string{"BaCcb", ""}, faults: 1, inOrder: "acb"},
+		"a sweeper that leaves a row":      {batches: []string{"aCc", ""}, badRow: "a", faults: 1, inOrder: "ac"},
+		"a small window":                   {batches: []string{"aCc", ""}, faults: 1, inOrder: "ac", config: outbox.Config{Window: 1}},
+		"one write":                        {cached: []string{"aCc"}, faults: 2, inOrder: "ac", config: through},
+		"one write of a user's table":      {cached: []string{"aCc"}, atomic: true, faults: 2, inOrder: "ac", config: through},
+	} {
+		s.mayNotRebase = true
+		t.Run(name, s.explore)
+	}
+}
+
 func TestL97EveryInterleavingWithACache(t *testing.T) {
 	if testing.Short() {
 		t.Skip("makes 20,000 runs")
@@ -95,7 +112,7 @@ func (s scenario) explore(t *testing.T) {
 	})
 
 	t.Log(count)
-	if len(s.cached) > 0 && !guessed {
+	if s.config.CacheBytes > 0 && !guessed {
 		t.Error("no commit has skipped its read")
 	}
 	if count.Complete && !rebased && !s.mayNotRebase {

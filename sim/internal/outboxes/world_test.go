@@ -21,6 +21,7 @@ type scenario struct {
 	badRow  string   // The ID whose row always fails.
 	faults  int
 	config  outbox.Config
+	inOrder string // If it is set, the state must always be a prefix of it.
 
 	atomic       bool // The processes with a cache use outbox.Atomic, and not an engine.
 	mayNotRebase bool // The scenario is not about projections that leave rows.
@@ -171,6 +172,7 @@ func (w *world) store(body string, pending bool) {
 	w.require(next.Version == w.record.Version+1, "the version counts the writes")
 	w.require(strings.HasPrefix(next.State, w.record.State), "no commit is undone")
 	w.require(pending == (len(next.Outbox) > 0), "the marker says whether rows wait")
+	w.require(w.inOrder == "" || strings.HasPrefix(w.inOrder, next.State), "a batch is applied in its order")
 
 	for i, id := range strings.Split(next.State, "") {
 		entry := outbox.Entry[string]{ID: id, Row: next.State[:i+1]}

@@ -67,6 +67,8 @@ func (w *world) asked(p *process, r store.Request) {
 		w.broke(Fresh, "%s: a %v for another record than the call saw last", who, r.Op)
 	case r.Op == store.Commit && !c.inOrder(r.Log[min(len(r.Held.Log), len(r.Log)):]):
 		w.broke(Order, "%s: a commit of %v to %v, which is not the order of the batch", who, r.Log, r.Held.Log)
+	case r.Op == store.Commit && !setOf(r.Log).within(setOf(r.Held.Log)|c.accepted()):
+		w.broke(Order, "%s: a commit of %v to %v, with an input that is rejected at its place in the batch", who, r.Log, r.Held.Log)
 	case r.Op == store.Commit && slices.Equal(r.Log, r.Held.Log):
 		w.broke(Cost, "%s: a commit that changes nothing", who)
 	case (r.Op == store.Project || r.Op == store.Missing) && !w.s.Store.Marker.Pending(r.Held):

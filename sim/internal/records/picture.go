@@ -74,6 +74,9 @@ func (c Call) String() string {
 	what := "submit"
 	for _, input := range c.Inputs {
 		what += " " + input.ID.String()
+		if input.Needs != "" {
+			what += " (which needs " + input.Needs + ")"
+		}
 	}
 	return what
 }

@@ -64,13 +64,22 @@ func (s Scenario) write(commit commit) write {
 
 func (input Input) id() store.ID { return input.ID }
 
+func (input Input) hasWhatItNeeds(log []store.ID) bool {
+	for _, letter := range input.Needs {
+		if !slices.Contains(log, store.ID(letter-'a')) {
+			return false
+		}
+	}
+	return input.Needs != ""
+}
+
 // step appends an input to the log and returns its position there.
 func (s Scenario) step(r store.Record, input Input) (store.Record, int, bool) {
 	at := slices.Index(r.Log, input.ID)
 	switch {
 	case at >= 0 && !s.Mistakes.AppliesReplays:
 		return r, at, false
-	case input.Reject:
+	case input.Reject && !input.hasWhatItNeeds(r.Log):
 		return r, Rejected, false
 	}
 	at = len(r.Log)

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/goferry/goferry/sim/internal/store"
@@ -27,6 +28,8 @@ type Input struct {
 	ID store.ID
 	// Reject makes step reject the input on its merits.
 	Reject bool
+	// Needs, if it is not empty, ends that rejection once the log has these entries: see [Call.Needing].
+	Needs string
 }
 
 // Call is one thing that a process does: a batch of inputs for a key, or, without inputs, a visit
@@ -45,6 +48,18 @@ func Submit(key, letters string) Call {
 	}
 	for i, l := range letters {
 		c.Inputs[i].Reject = l < 'a'
+	}
+	return c
+}
+
+// Needing returns c with rejections that depend on the order: step accepts those inputs once the log has these letters. They
+// must be later inputs of c that nobody else submits, so that the rejections are right if and only if c keeps its order.
+func (c Call) Needing(letters string) Call {
+	c.Inputs = slices.Clone(c.Inputs)
+	for i := range c.Inputs {
+		if c.Inputs[i].Reject {
+			c.Inputs[i].Needs = letters
+		}
 	}
 	return c
 }

@@ -54,12 +54,17 @@ func (h *history[S, I, Row]) overtakenBy(n int, read *paired[S, Row]) outbox.Tab
 // inputs need no such check, because their commit fails if the state was not the latest.
 func (h *history[S, I, Row]) checkOrder(batch []int, outcomes []projected.Outcome[error, answers]) {
 	var later *node
+	var foundID string
 	for i, outcome := range outcomes {
 		if outcome.Result.foundAt != nil {
 			later = outcome.Result.foundAt
+			foundID = h.model.inputs[batch[i]].id
 		}
 		if later == nil || outcome.Result.got.rejection == nil || h.broken != nil {
 			continue
+		}
+		if _, included := outcome.Result.decidedAt.rowOf(foundID); included {
+			continue // The rejection was kept from the attempt that has stored the duplicate.
 		}
 
 		v, violation := h.model.move(later, batch[i])

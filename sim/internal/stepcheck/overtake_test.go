@@ -10,18 +10,19 @@ import (
 	"github.com/goferry/goferry/sim/internal/stepcheck"
 )
 
-// turnstile takes a deposit and a withdrawal in turn, so each accepted input changes the verdict on the next.
-func turnstile() stepcheck.Subject[int, deposit, int] {
-	step := func(paid int, d deposit) (int, int, error) {
-		if paid+d.Cents != 1-paid {
-			return paid, 0, errPoor
-		}
-		return 1 - paid, d.Cents, nil
+// turn takes a deposit and a withdrawal in turn, so each accepted input changes the verdict on the next.
+func turn(paid int, d deposit) (next, row int, rejection error) {
+	if paid+d.Cents != 1-paid {
+		return paid, 0, errPoor
 	}
+	return 1 - paid, d.Cents, nil
+}
+
+func turnstile() stepcheck.Subject[int, deposit, int] {
 	inputs := rapid.Custom(func(t *rapid.T) deposit {
 		return deposit{ID: rapid.StringN(4, 4, -1).Draw(t, "id"), Cents: rapid.SampledFrom([]int{1, -1}).Draw(t, "cents")}
 	})
-	return stepcheck.Subject[int, deposit, int]{Write: outbox.New(deposit.id, step, outbox.Config{}), Inputs: inputs}
+	return stepcheck.Subject[int, deposit, int]{Write: outbox.New(deposit.id, turn, outbox.Config{}), Inputs: inputs}
 }
 
 func TestAnswersOfAnOvertakenBatchFitOneOrder(t *testing.T) {

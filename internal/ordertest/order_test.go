@@ -1,0 +1,154 @@
+package ordertest
+
+import (
+	"log/slog"
+	"slices"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/outbox"
+)
+
+func TestMain(m *testing.M) {
+	slog.SetDefault(slog.New(slog.DiscardHandler))
+	goleak.VerifyTestMain(m)
+}
+
+var (
+	// register skips a value that it has already.
+	register = domain{name: "register", starts: []int{0}, ops: []int{0, 1, 2}, rivalOps: []int{0, 1}, decide: set}
+
+	// balance rejects an overdraft.
+	balance = domain{
+		name: "balance", starts: []int{0, 2}, ops: []int{-2, -1, 2}, rivalOps: []int{-1, 3},
+		decide: func(state, op int) (int, bool) { return state + op, state+op >= 0 },
+	}
+)
+
+func everyDomain(s style) []rules { return []rules{{lock, s}, {register, s}, {balance, s}} }
+
+func onLogs() target { return logOn(memory.NewLog[string, int, string, string]()) }
+
+func outboxes() []target {
+	bundled := outboxOn("a bundled store", outbox.InMemory[Line](), outbox.Config{})
+	return []target{twoWrites, oneWrite, cached, window, startFrom, bundled}
+}
+
+func everyTarget() []target {
+	return slices.Concat([]target{bareFold, wholeRecord, perRow, onLogs()}, outboxes())
+}
+
+var (
+	alone  = profile{name: "one writer", faults: 2, duplicate: true}
+	rival  = profile{name: "a rival", firstFaults: []fault{loseReply, loseWrite}, rivalInputs: 2}
+	resent = profile{name: "a rival with the same inputs", firstFaults: []fault{loseReply, loseWrite}, rivalInputs: 3, resent: true}
+	mixed  = profile{name: "everything", faults: 3, rivalInputs: 3, resent: true, duplicate: true}
+)
+
+// seeded returns p with a number of histories for each domain that suits the run.
+func seeded(p profile) profile {
+	p.samples = 600
+	if testing.Short() {
+		p.samples = 100
+	}
+	return p
+}
+
+// on runs check for each target, in parallel.
+func on(t *testing.T, targets []target, check func(*testing.T, target)) {
+	t.Parallel()
+	for _, target := range targets {
+		t.Run(target.name, func(t *testing.T) {
+			t.Parallel()
+			check(t, target)
+		})
+	}
+}
+
+func TestHealthyCallsAreSerial(t *testing.T) {
+	on(t, everyTarget(), func(t *testing.T, target target) {
+		p := profile{name: "no faults", rivalInputs: 2, resent: true, duplicate: true}
+		requireSerial(t, search(target, seeded(p), everyDomain(full)...))
+	})
+}
+
+func TestL197LeadingInputsKeepTheirAnswers(t *testing.T) {
+	on(t, everyTarget(), func(t *testing.T, target target) {
+		for _, p := range []profile{lostReply, seeded(alone), seeded(rival)} {
+			p.onlyLeading = true
+			requireSerial(t, search(target, p, everyDomain(full)...))
+		}
+	})
+}
+
+func TestL197ALogKeepsTheOrderOfABatch(t *testing.T) {
+	t.Parallel()
+	for _, p := range []profile{lostReply, seeded(alone), seeded(rival), seeded(resent), seeded(mixed)} {
+		requireSerial(t, search(onLogs(), p, slices.Concat(everyDomain(full), everyDomain(terse))...))
+	}
+}
+
+func TestL197AnOutboxWithOneWriterKeepsTheOrderOfABatch(t *testing.T) {
+	on(t, append(outboxes(), smallWindow, largeBatches), func(t *testing.T, target target) {
+		requireSerial(t, search(target, seeded(alone), everyDomain(full)...))
+
+		swept := lostReply
+		swept.sweeps = true
+		requireSerial(t, search(target, swept, everyDomain(timed)...))
+	})
+}
+
+func TestBatchesOfAFerryKeepTheirOrder(t *testing.T) {
+	for name, lanes := range map[string]laneCall{"SubmitAll": submitAll, "SubmitInOrder": submitInOrder} {
+		t.Run(name, func(t *testing.T) {
+			assert.InBubble(t, func(t *testing.T) {
+				retried := profile{name: "a bad input", faults: 2, badInput: true, lanes: lanes}
+				failed := profile{name: "no retry", faults: 1, noRetry: true, lanes: lanes}
+
+				requireSerial(t, search(onLogs(), seeded(retried), everyDomain(full)...))
+				requireSerial(t, search(cached, seeded(retried), everyDomain(full)...))
+				requireSerial(t, search(onLogs(), seeded(failed), everyDomain(full)...))
+			})
+		})
+	}
+}
+
+// Where the order is not promised, every answer must still be true.
+func TestNoAnswerIsFalse(t *testing.T) {
+	on(t, everyTarget(), func(t *testing.T, target target) {
+		for _, p := range []profile{resent, mixed} {
+			if found := search(target, seeded(p), everyDomain(full)...); found.count[impossible] > 0 {
+				t.Error(found)
+			}
+		}
+	})
+}
+
+// The figures of docs/dev/verification.md. They also show that the oracle finds what is not promised.
+func TestEverySmallHistory(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("plays 80,000 histories")
+	}
+
+	tests := []struct {
+		target                           target
+		profile                          profile
+		style                            style
+		histories, reordered, impossible int
+	}{
+		{target: bareFold, profile: alone, style: full, histories: 14010, reordered: 702},
+		{target: onLogs(), profile: alone, style: full, histories: 13740},
+		{target: oneWrite, profile: alone, style: full, histories: 34726},
+		{target: oneWrite, profile: resent, style: terse, histories: 16548, reordered: 211, impossible: 3},
+	}
+	for _, tt := range tests {
+		found := search(tt.target, tt.profile, everyDomain(tt.style)...)
+		if found.histories() != tt.histories || found.count[reordered] != tt.reordered || found.count[impossible] != tt.impossible {
+			t.Errorf("want %d histories, %d reordered and %d impossible, got %v", tt.histories, tt.reordered, tt.impossible, found)
+		}
+	}
+}

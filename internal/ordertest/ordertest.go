@@ -1,0 +1,53 @@
+// Package ordertest checks that a batch keeps its order through faults (L197).
+//
+// One caller submits a batch whose inputs depend on their order. A [world] disturbs its requests, and may let a rival or a
+// sweeper act between them. Afterwards an oracle, which knows nothing of retries, searches for a serial execution with the same
+// answers, state and rows. A [search] plays every small history of a [profile], or seeded ones.
+//
+// The tests of this package use stores in memory. [Outboxes] and [Logs] are for the tests of the bundled stores.
+package ordertest
+
+import (
+	"testing"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/outbox"
+)
+
+// lostReply has every batch of two or three inputs in which a rejection precedes a change, and loses the reply to its commit.
+var lostReply = profile{name: "a lost reply", firstFaults: []fault{loseReply}}
+
+// Outboxes loses the replies to commits on an empty engine, in each of the ways in which an outbox can commit.
+func Outboxes(t *testing.T, engine durable.Engine) {
+	t.Helper()
+
+	for name, config := range map[string]outbox.Config{
+		"two writes":   {},
+		"one write":    {WriteThrough: true},
+		"cache":        {SharedKeys: true, CacheBytes: 1 << 20},
+		"small window": {Window: 1},
+	} {
+		target := outboxOn(name, outbox.OnEngine[Line](engine), config)
+		requireSerial(t, search(target, lostReply, rules{lock, full}))
+	}
+}
+
+// Logs loses the replies to commits on an empty engine of logs.
+func Logs(t *testing.T, engine durable.LogEngine) {
+	t.Helper()
+
+	store := durable.NewLog[string, int, string, string](engine)
+	if err := store.Register(t.Context(), viewName); err != nil {
+		t.Fatal(err)
+	}
+	requireSerial(t, search(logOn(store), lostReply, rules{lock, full}))
+}
+
+// requireSerial fails t unless there are histories, and each is serial.
+func requireSerial(t *testing.T, found tally) {
+	t.Helper()
+
+	if found.histories() == 0 || found.count[serial] < found.histories() {
+		t.Errorf("want only serial histories, got %v", found)
+	}
+}

@@ -1,0 +1,43 @@
+package stepcheck
+
+import (
+	"slices"
+
+	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/sim/internal/kit"
+	"github.com/goferry/goferry/sim/internal/reach"
+)
+
+// This file checks that the retry after a lost reply applies no input after a later one of its batch (L197).
+
+// landed is the proof of the user's pipeline, for paired records.
+func (h *history[S, I, Row]) landed(_ kit.Do, read, next, now paired[S, Row]) []string {
+	proof := landed.ProofOf(&h.write.Fold)
+	if proof == nil {
+		return nil
+	}
+	return proof(h.table, read.record, next.record, now.record)
+}
+
+// callOrder follows the commits of one call.
+type callOrder struct {
+	remaining []int // The inputs behind the last that the call has applied.
+	last      *node // What its last commit has stored.
+}
+
+// checkCommitOrder checks a commit of the call that has replaced read with next.
+//
+// The order is not promised once another call has committed in between, nor if the user has built a new fold. A user's table
+// may return a value in another form, such as a time in another zone, and then the retry cannot recognize its write either.
+func (h *history[S, I, Row]) checkCommitOrder(order *callOrder, read, next *node) {
+	promised := read == order.last && h.hasDefaultTable && landed.ProofOf(&h.write.Fold) != nil
+	order.last = next
+
+	for _, e := range next.entries[len(read.entries):] {
+		i := slices.Index(order.remaining, e.input)
+		if i < 0 && promised {
+			h.fail(inOrder, "a retry has applied %s after a later input of its batch", reach.NameOf(e.input))
+		}
+		order.remaining = order.remaining[i+1:]
+	}
+}
