@@ -65,8 +65,8 @@ func (c *call[R, E, K, I, ID, S, O]) noteLostWrite(read, next *S, changed change
 		c.lost.unconfirmed = seen.last.Confirmations
 	}
 
-	laterUnchanged := len(c.inputs) - leading - changed.count
-	if laterUnchanged == 0 || landed.ProofOf(c.f) == nil {
+	// A proof also serves the leading inputs, after a failover that leaves their read unconfirmed.
+	if changed.count == len(c.inputs) || landed.ProofOf(c.f) == nil {
 		return
 	}
 

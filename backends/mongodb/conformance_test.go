@@ -18,6 +18,7 @@ import (
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/ordertest"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
@@ -36,6 +37,8 @@ func conformance(t *testing.T, c *mongotest.Cluster) {
 		"outbox": func(t *testing.T, h *handle) {
 			outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
 		},
+		"order of an outbox": func(t *testing.T, h *handle) { ordertest.Outboxes(t, h.Kind("test")) },
+		"order of a log":     func(t *testing.T, h *handle) { ordertest.Logs(t, h.Kind("test")) },
 		"reused strings": func(t *testing.T, h *handle) {
 			outboxtest.ReusedStrings(t, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
 		},

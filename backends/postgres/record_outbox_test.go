@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/ordertest"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
@@ -18,6 +19,15 @@ import (
 func TestL175Outbox(t *testing.T) {
 	t.Parallel()
 	outboxtest.OnEngines(t, 20, newDB(t, nil).Kind)
+}
+
+func TestL197ALostReplyKeepsTheOrderOfABatch(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, nil)
+
+	ordertest.Outboxes(t, db.Kind("outbox"))
+	ordertest.Outboxes(t, ensureTable[ordertest.Line](db, "lines", "(key text, id text, text text, at timestamptz, PRIMARY KEY (key, id))"))
+	ordertest.Logs(t, db.Kind("log"))
 }
 
 // The record and the rows are read together, so a batch takes one read, one commit and one projection.

@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/sqlite"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/ordertest"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
@@ -33,6 +34,14 @@ func TestL175Outbox(t *testing.T) {
 	t.Parallel()
 	slow(t)
 	outboxtest.OnEngines(t, 20, open(t, newFile(t), sqlite.Config{}).Kind)
+}
+
+func TestL197ALostReplyKeepsTheOrderOfABatch(t *testing.T) {
+	t.Parallel()
+	db := open(t, newFile(t), sqlite.Config{})
+
+	ordertest.Outboxes(t, db.Kind("outbox"))
+	ordertest.Logs(t, db.Kind("log"))
 }
 
 // The rows of a batch stay in the record's body until the next commit replaces them, and no longer count.

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goferry/goferry/internal/ordertest"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
@@ -12,6 +13,11 @@ func TestOutbox(t *testing.T) {
 	t.Parallel()
 	engine := open(t, common.Endpoints()...).Kind("test")
 	outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](engine))
+}
+
+func TestL197ALostReplyKeepsTheOrderOfABatch(t *testing.T) {
+	t.Parallel()
+	ordertest.Outboxes(t, open(t, common.Endpoints()...).Kind("test"))
 }
 
 func TestOutboxWithReusedStrings(t *testing.T) {

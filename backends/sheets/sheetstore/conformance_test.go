@@ -6,6 +6,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/internal/ordertest"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
@@ -18,6 +19,7 @@ func TestEngineContract(t *testing.T) {
 		"outbox": func(t *testing.T, b book) {
 			outboxtest.Simulate(t, 1, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
 		},
+		"order of a batch": func(t *testing.T, b book) { ordertest.Outboxes(t, b.engine(t)) },
 		"reused strings": func(t *testing.T, b book) {
 			outboxtest.ReusedStrings(t, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
 		},

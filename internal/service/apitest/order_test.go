@@ -1,0 +1,148 @@
+package apitest_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends/faults"
+	"github.com/goferry/goferry/internal/assert"
+)
+
+// till has a map, which evolve changes in place.
+type till struct{ Cents map[string]int }
+
+const errTillOverdrawn = goferry.Rejection("overdrawn")
+
+var errFarTooMuch = errors.New("far too much")
+
+// tills stores the rejection of a withdrawal of one cent. Any other overdraft is an error of decide, which stores nothing.
+// Each event of the key "k" is also sent to the key "copy".
+func tills() goferry.Definition[till, int, int] {
+	decide := func(s till, cents int) ([]int, error) {
+		switch {
+		case s.Cents["eur"]+cents >= 0:
+			return []int{cents}, nil
+		case cents == -1:
+			return nil, errTillOverdrawn
+		}
+		return nil, errFarTooMuch
+	}
+	evolve := func(s till, cents int) till {
+		if s.Cents == nil {
+			s.Cents = map[string]int{}
+		}
+		s.Cents["eur"] += cents
+		return s
+	}
+
+	d := goferry.Define("till", decide, evolve)
+	d.Messages = func(key string, cents int) []goferry.Message[int, int] {
+		if key != "k" {
+			return nil
+		}
+		return []goferry.Message[int, int]{{To: "copy", Command: cents}}
+	}
+	return d
+}
+
+// wantTill checks the IDs in the log of "k", and that its state and that of its copy have these cents.
+func wantTill(t *testing.T, s *goferry.Service[till, int, int], cents int, ids ...string) {
+	t.Helper()
+	settle(t, s)
+
+	var stored []string
+	for _, entry := range assert.Value(s.History(t.Context(), "k", 0, 10)) {
+		stored = append(stored, entry.ID)
+	}
+	assert.EqualSlices(t, stored, ids)
+
+	for _, key := range []string{"k", "copy"} {
+		state, _, err := s.State(t.Context(), key)
+		assert.Must(t, err)
+		assert.Equal(t, state.Cents["eur"], cents)
+	}
+}
+
+// Callers share a batch, and every commit loses its reply. A request that fails would succeed after the one behind it.
+func TestL197AFailedCommandIsNotDecidedAgain(t *testing.T) {
+	t.Parallel()
+	deposit := goferry.Request[int]{Key: "k", ID: "first", Command: 1}
+	last := goferry.Request[int]{Key: "k", ID: "last", Command: 5}
+	overdraft := goferry.Request[int]{Key: "k", ID: "failing", Command: -3}
+	at := func(offset int64) goferry.Request[int] {
+		return goferry.Request[int]{Key: "k", ID: "failing", Command: 2, ExpectedOffset: &offset}
+	}
+
+	tests := map[string]struct {
+		batch []goferry.Request[int]
+		want  error
+	}{
+		"decide, ahead of the changes":         {[]goferry.Request[int]{overdraft, deposit, last}, errFarTooMuch},
+		"decide, between them":                 {[]goferry.Request[int]{deposit, overdraft, last}, errFarTooMuch},
+		"ExpectedOffset, ahead of the changes": {[]goferry.Request[int]{at(2), deposit, last}, goferry.ErrWrongOffset},
+		"ExpectedOffset, between them":         {[]goferry.Request[int]{deposit, at(2), last}, goferry.ErrWrongOffset},
+	}
+	for name, tt := range tests {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			d := tills()
+			d.Lanes.Linger = time.Second
+			lossy := faults.New(faults.Plan{Commit: faults.Mix{Lost: faults.Rate{P: 1}}})
+			s := open(t, goferry.WithFaults(goferry.Memory(), lossy), d)
+
+			var callers sync.WaitGroup
+			for _, request := range tt.batch {
+				callers.Go(func() {
+					_, err := s.SubmitRequest(t.Context(), request)
+					if request.ID == "failing" {
+						assert.ErrorIs(t, err, tt.want)
+					} else {
+						assert.NoError(t, err)
+					}
+				})
+				synctest.Wait()
+			}
+			callers.Wait()
+
+			wantTill(t, s, 6, "first", "last")
+		})
+	}
+}
+
+// Every batch of three amounts, with and without a duplicate ahead of them, meets lost replies and late writes.
+func TestSubmitAllKeepsItsOrderAndItsStateThroughLostReplies(t *testing.T) {
+	t.Parallel()
+	amounts := []int{-3, -1, 2}
+	often := faults.Rate{P: 0.25}
+
+	for n := range 2 * 27 * 2 {
+		synctest.Test(t, func(t *testing.T) {
+			lossy := faults.New(faults.Plan{Seed: uint64(n), LateBy: 4, Commit: faults.Mix{Lost: often, Late: often}})
+			s := open(t, goferry.WithFaults(goferry.Memory(), lossy), tills())
+
+			old := goferry.Request[int]{Key: "k", ID: "old", Command: 1}
+			assert.Value(s.SubmitRequest(t.Context(), old))
+			requests := slices.Repeat([]goferry.Request[int]{old}, n%2)
+
+			ids, cents, stopped := []string{"old"}, 1, false
+			for i, amount := range []int{amounts[n/2%3], amounts[n/6%3], amounts[n/18%3]} {
+				requests = append(requests, goferry.Request[int]{Key: "k", ID: fmt.Sprint(i), Command: amount})
+
+				stopped = stopped || cents+amount < 0 && amount != -1
+				if !stopped {
+					ids = append(ids, fmt.Sprint(i))
+					cents = max(0, cents+amount)
+				}
+			}
+
+			s.SubmitAll(t.Context(), requests) // The log shows which have failed.
+			lossy.Land()
+			wantTill(t, s, cents, ids...)
+		})
+	}
+}
