@@ -136,7 +136,7 @@ func TestKitSeesMissingSyncs(t *testing.T) {
 			out, err := cmd.CombinedOutput()
 			switch said := string(out); {
 			case strings.Contains(said, "this machine cannot"):
-				t.Logf("not tried:\n%s", said)
+				t.Skipf("not tried:\n%s", said)
 			case err == nil || !strings.Contains(said, "--- FAIL: TestKit/views/"+part) || !strings.Contains(said, `law "what was answered is there after reopening" broken`):
 				t.Errorf("got %v, want this part to fail because acknowledged writes were lost:\n%s", err, said)
 			}
