@@ -50,10 +50,20 @@ func sendOnce(ctx context.Context, method, url, body string) (status int, err er
 	defer reply.Body.Close()
 
 	if reply.StatusCode == http.StatusTooManyRequests {
-		seconds, _ := strconv.Atoi(reply.Header.Get("Retry-After"))
-		return 0, &backends.Error{Class: backends.ErrRefused, Err: throttled{time.Duration(seconds) * time.Second}}
+		return 0, &backends.Error{Class: backends.ErrRefused, Err: throttled{retryAfter(reply.Header)}}
 	}
 	return reply.StatusCode, nil
+}
+
+// retryAfter returns the pause that a reply asks for, as a number of seconds or as a date. It is 0 if there is none.
+func retryAfter(header http.Header) time.Duration {
+	value := header.Get("Retry-After")
+	if date, err := http.ParseTime(value); err == nil {
+		return max(time.Until(date), 0)
+	}
+
+	seconds, _ := strconv.ParseUint(value, 10, 32) // With more bits, the duration could overflow.
+	return time.Duration(seconds) * time.Second
 }
 
 // A server throttles the first two attempts of a write. examples/quota has a whole store.

@@ -46,9 +46,18 @@ func (t throttled) RetryAfter() time.Duration { return t.after }
 
 // tooManyRequests returns the error of a reply with the status 429.
 func tooManyRequests(header http.Header) error {
-	// A header that is missing or has a date gives 0, which leaves the pause to throttle.Retry.
-	seconds, _ := strconv.Atoi(header.Get("Retry-After"))
-	return &backends.Error{Class: backends.ErrRefused, Err: throttled{time.Duration(seconds) * time.Second}}
+	return &backends.Error{Class: backends.ErrRefused, Err: throttled{retryAfter(header)}}
+}
+
+// retryAfter returns the pause that a reply asks for, as a number of seconds or as a date. It is 0 if there is none.
+func retryAfter(header http.Header) time.Duration {
+	value := header.Get("Retry-After")
+	if date, err := http.ParseTime(value); err == nil {
+		return max(time.Until(date), 0)
+	}
+
+	seconds, _ := strconv.ParseUint(value, 10, 32) // With more bits, the duration could overflow.
+	return time.Duration(seconds) * time.Second
 }
 
 func (c Client) sendOnce(request *http.Request) ([]byte, error) {

@@ -97,6 +97,35 @@ func TestAThrottledWriteIsSentAgainAfterItsPause(t *testing.T) {
 	})
 }
 
+func TestAThrottledWriteWaitsForTheDateOfRetryAfter(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		date := time.Now().Add(3 * time.Second)
+		store := refusingOnce(http.StatusTooManyRequests, date.UTC().Format(http.TimeFormat))
+
+		if _, err := store.table().Swap(t.Context(), "key", "", []byte("7"), false); err != nil {
+			t.Fatal(err)
+		}
+		if early := time.Until(date); early > 0 {
+			t.Errorf("the write was sent again %v before the date", early)
+		}
+	})
+}
+
+func TestAWriteIsNotSentAgainBeforeADistantRetryAfter(t *testing.T) {
+	t.Parallel()
+	for _, retryAfter := range []string{"9999999999", "Fri, 31 Dec 9999 23:59:59 GMT"} {
+		synctest.Test(t, func(t *testing.T) {
+			store := refusingOnce(http.StatusTooManyRequests, retryAfter)
+
+			_, err := store.table().Swap(t.Context(), "key", "", []byte("7"), false)
+			if failure.After(err) < time.Hour || store.requests != 1 {
+				t.Errorf("%s: got %v after %d requests, want a long pause after one", retryAfter, err, store.requests)
+			}
+		})
+	}
+}
+
 func TestAWriteIsNotSentAgainAfterA503(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -113,10 +114,20 @@ func (c *Clients) ask(req *http.Request, answer any) (status int, err error) {
 	}
 	defer res.Body.Close()
 	if res.StatusCode == http.StatusTooManyRequests || res.StatusCode >= 500 {
-		after, _ := time.ParseDuration(res.Header.Get("Retry-After") + "s") // It may be missing.
-		return res.StatusCode, busy{res.Status, after}
+		return res.StatusCode, busy{res.Status, retryAfter(res.Header)}
 	}
 	return res.StatusCode, json.NewDecoder(res.Body).Decode(answer)
+}
+
+// retryAfter returns the pause that a reply asks for, as a number of seconds or as a date. It is 0 if there is none.
+func retryAfter(header http.Header) time.Duration {
+	value := header.Get("Retry-After")
+	if date, err := http.ParseTime(value); err == nil {
+		return max(time.Until(date), 0)
+	}
+
+	seconds, _ := strconv.ParseUint(value, 10, 32) // With more bits, the duration could overflow.
+	return time.Duration(seconds) * time.Second
 }
 
 // busy is an answer after which a client asks again, but not before the time that it says.
