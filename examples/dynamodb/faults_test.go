@@ -135,8 +135,8 @@ func TestResentSwapIsNeverCalledUnwritten(t *testing.T) {
 
 func TestThrottledRowsWaitAlone(t *testing.T) {
 	t.Parallel()
-	direct, all := newTable(t), deposits(18, secret)
-	throttled := map[string]bool{"p4": true, "p13": true}
+	direct, all := newTable(t), deposits(insertsAtOnce, secret) // Further rows could come after Insert has stopped.
+	throttled := map[string]bool{"p2": true, "p5": true}
 
 	var throttling atomic.Bool
 	var written atomic.Int64

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
@@ -16,6 +17,9 @@ import (
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/schedule"
 )
+
+// insertsAtOnce is how many requests one Insert has in flight.
+const insertsAtOnce = 8
 
 // table has the five requests. Its client may resend any of them.
 type table struct {
@@ -60,13 +64,26 @@ func (t *table) Swap(ctx context.Context, key, token string, body []byte, pendin
 }
 
 // Insert sends one request per row, because BatchWriteItem has no conditions. No row is too large: it came from a record.
+//
+// It stops at the first throttle that Retry returns, because each further request would be refused too. The requests
+// that are in flight may still succeed, so they are not cancelled.
 func (t *table) Insert(ctx context.Context, key string, entries []outbox.Entry[line]) []error {
 	errs := make([]error, len(entries))
+	var throttled atomic.Pointer[error]
+
 	var puts errgroup.Group
-	puts.SetLimit(8)
+	puts.SetLimit(insertsAtOnce)
 	for i, entry := range entries {
 		puts.Go(func() error {
+			if err := throttled.Load(); err != nil {
+				errs[i] = *err // An unsent row gets the throttle too. A nil error would say that it is written.
+				return nil
+			}
+
 			errs[i] = t.insertRow(ctx, key, entry)
+			if isThrottle(errs[i]) {
+				throttled.Store(&errs[i])
+			}
 			return nil
 		})
 	}
