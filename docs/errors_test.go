@@ -3,7 +3,6 @@ package docs_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -14,10 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
@@ -85,41 +82,37 @@ func errorsOf(file *ast.File) (names []string) {
 	return names
 }
 
-// samples are errors as a call of a ferry returns them, or as Submit does if the input is not sent,
-// under their names in errors.md.
-var samples = map[string]error{
-	"ferry.ErrOverloaded":      &ferry.BoundError{Bound: ferry.MaxQueued},
-	"ferry.BoundError":         &ferry.BoundError{Bound: ferry.MaxQueuedPerKey},
-	"ferry.ErrClosed":          ferry.ErrClosed,
-	"ferry.ErrKey":             ferry.ErrKey,
-	"ferry.ErrWeight":          ferry.ErrWeight,
-	"ferry.ErrReentrant":       ferry.ErrReentrant,
-	"ferry.ErrStillOut":        ferry.ErrStillOut,
-	"ferry.ErrGoexit":          ferry.ErrGoexit,
-	"ferry.CountError":         &ferry.CountError{Got: 1, Want: 2},
-	"ferry.InputErrors":        fmt.Errorf("wrapped: %w", ferry.InputErrors{backends.ErrTooLarge}),
-	"failure.PanicError":       &failure.PanicError{Value: "boom"},
-	"context.Canceled":         context.Canceled,
-	"context.DeadlineExceeded": context.DeadlineExceeded,
-	"backends.ErrConflict":     &backends.Error{Op: "commit", Key: "k", Class: backends.ErrConflict},
-	"backends.ErrRefused":      &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused},
-	"backends.ErrUnknown":      &backends.Error{Op: "commit", Key: "k", Class: backends.ErrUnknown},
-	"backends.ErrTooLarge":     &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused, Err: backends.ErrTooLarge},
-	"backends.ErrInvalid":      &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused, Err: backends.ErrInvalid},
-	"backends.ErrCommitted":    &backends.Error{Op: "commit", Key: "k", Class: backends.ErrRefused, Err: backends.ErrCommitted},
-	"backends.ErrUndecodable":  &backends.Error{Op: "read", Key: "k", Class: backends.ErrRefused, Err: backends.ErrUndecodable},
-}
-
-// row is a line of a table in errors.md that names an error.
+// row is what a table of errors.md with the columns Written and Retry says of one error.
 type row struct{ name, written, again, action string }
 
+// rows returns a row for each error that such a table names in its first column.
 func rows(t *testing.T) []row {
 	t.Helper()
 	var rows []row
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z]+\\.[A-Za-z]+)` \\| ([^|\n]+) \\| ([^|\n]+) \\|(.*)").FindAllStringSubmatch(read(t, "errors.md"), -1) {
-		rows = append(rows, row{m[1], m[2], m[3], m[4]})
+	inTable := false
+
+	for line := range strings.Lines(read(t, "errors.md")) {
+		cells := cellsOf(line)
+		switch {
+		case len(cells) != 4:
+			inTable = false
+		case cells[1] == "Written":
+			inTable = true
+		case inTable && !strings.Contains(cells[0], "---"):
+			for name := range strings.SplitSeq(cells[0], ",") {
+				rows = append(rows, row{strings.Trim(name, "` "), cells[1], cells[2], cells[3]})
+			}
+		}
 	}
 	return rows
+}
+
+func cellsOf(line string) []string {
+	cells := strings.Split(strings.Trim(line, "| \n"), "|")
+	for i, cell := range cells {
+		cells[i] = strings.TrimSpace(cell)
+	}
+	return cells
 }
 
 // The page has every exported error, and none that is gone.
@@ -139,20 +132,21 @@ func TestErrorsAreDocumented(t *testing.T) {
 	}
 }
 
-// carried returns what Submit answers if its input meets err: before it is sent, or as the answer
-// of the call.
-func carried(err error) error {
-	for _, refusal := range []error{ferry.ErrClosed, ferry.ErrKey, ferry.ErrWeight, ferry.ErrReentrant, ferry.ErrOverloaded} {
-		if errors.Is(err, refusal) {
-			return &ferry.Error{Key: "k", Err: err}
+func TestEachRowHasASampleAndEachSampleARow(t *testing.T) {
+	t.Parallel()
+	hasRow := map[string]bool{}
+	for _, r := range rows(t) {
+		hasRow[r.name] = true
+		if len(samples[r.name]) == 0 {
+			t.Errorf("the row of %s has no sample", r.name)
 		}
 	}
-	f := ferry.PerKey(ferry.Config{}, func(string) string { return "k" }, func(context.Context, string, []string) ([]string, error) {
-		return nil, err
-	})
-	defer f.Close(context.Background())
-	_, err = f.Submit(context.Background(), "input")
-	return err
+
+	for name := range samples {
+		if !hasRow[name] {
+			t.Errorf("the sample of %s has no row", name)
+		}
+	}
 }
 
 // What the page says of an error is what the error says, and the loops of the documentation end
@@ -161,38 +155,82 @@ func carried(err error) error {
 func TestErrorsSayWhatIsDocumented(t *testing.T) {
 	t.Parallel()
 	for _, r := range rows(t) {
-		sample, ok := samples[r.name]
-		if !ok {
-			continue // A type whose words depend on its reason, or a store's.
-		}
-		t.Run(r.name, func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				err := carried(sample)
-				if got := failure.IsNotWritten(err); got != (r.written == "no") {
-					t.Errorf("%v: not written: %v, documented as written: %s", err, got, r.written)
-				}
-				if got := failure.IsPermanent(err); got != (r.again == "never") {
-					t.Errorf("%v: permanent: %v, documented as again: %s", err, got, r.again)
-				}
-				if got := failure.IsBadInput(err); got != strings.Contains(r.action, "(400)") {
-					t.Errorf("%v: bad input: %v, documented as: %s", err, got, r.action)
-				}
-				if strings.Count(err.Error(), `"k"`) != 1 {
-					t.Errorf("got %q, want the key in it once", err)
-				}
-				tries := 0
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-				defer cancel()
-				_, _ = submitAgain(ctx, func(context.Context, string) (string, error) {
-					tries++
-					return "", err
-				}, "entry")
-				if r.again == "never" && tries != 1 || r.again == "yes" && (tries < 10 || tries > 100) {
-					t.Errorf("%v: the loop made %d tries in a minute, documented as again: %s", err, tries, r.again)
-				}
-			})
+		assert.RunInBubble(t, r.name, func(t *testing.T) {
+			var errs []error
+			for _, sample := range samples[r.name] {
+				errs = append(errs, sample(t))
+			}
+
+			checkWritten(t, r, errs)
+			for _, err := range errs {
+				checkRetry(t, r, err)
+				checkAnswer(t, r, err)
+			}
 		})
+	}
+}
+
+// checkWritten compares the column Written with all samples of a row, because a row that leaves it open needs two.
+func checkWritten(t *testing.T, r row, errs []error) {
+	t.Helper()
+	meanings := map[string][]string{
+		"no":                 {"not written"},
+		"unknown":            {"unknown"},
+		"yes":                {"stored"},
+		"earlier":            {"stored"},
+		"see `IsNotWritten`": {"not written", "unknown"},
+	}
+
+	var got []string
+	for _, err := range errs {
+		got = append(got, outcomeOf(err))
+	}
+	if !slices.Equal(got, meanings[r.written]) {
+		t.Errorf("%v: the outcomes are %q, documented as written: %s", errs, got, r.written)
+	}
+}
+
+// outcomeOf says what err means for its input. An error that is no ferry.Error is a service's answer to a stored ID.
+func outcomeOf(err error) string {
+	_, failed := errors.AsType[*ferry.Error](err)
+	switch {
+	case failure.IsNotWritten(err):
+		return "not written"
+	case failed:
+		return "unknown"
+	default:
+		return "stored"
+	}
+}
+
+// checkRetry compares the column Retry with err, and with what the documented loop does about it.
+func checkRetry(t *testing.T, r row, err error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+
+	tries := 0
+	_, _ = submitAgain(ctx, func(context.Context, string) (string, error) {
+		tries++
+		return "", err
+	}, "entry")
+
+	permanent := failure.IsPermanent(err)
+	stops := permanent && tries == 1
+	goesOn := !permanent && tries >= 10 && tries <= 100
+	if !(r.again == "never" && stops || r.again == "yes" && goesOn) {
+		t.Errorf("%v: permanent: %v, with %d tries in a minute, documented as again: %s", err, permanent, tries, r.again)
+	}
+}
+
+// checkAnswer checks that only a bad input gets the status 400, and that a failure names its key once.
+func checkAnswer(t *testing.T, r row, err error) {
+	t.Helper()
+	if got := failure.IsBadInput(err); got != strings.Contains(r.action, "(400)") {
+		t.Errorf("%v: bad input: %v, documented as: %s", err, got, r.action)
+	}
+	if outcomeOf(err) != "stored" && strings.Count(err.Error(), `"k"`) != 1 {
+		t.Errorf("got %q, want the key in it once", err)
 	}
 }
 
