@@ -8,13 +8,14 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/pipeline/badinput"
+	"github.com/goferry/goferry/internal/pipeline/conflict"
 )
 
 // The classes of an [Error]. Each error has exactly one, which errors.Is finds.
 var (
 	// ErrConflict means that a concurrent write changed the record after it was read. Nothing was
 	// written.
-	ErrConflict = errors.New("conflict: the record is not the one that was read")
+	ErrConflict = conflict.Err
 	// ErrRefused is a definite failure: the operation did not happen and will not happen later, for
 	// example because the store was busy or throttled, or nothing was sent. A retry may succeed
 	// unless the cause is permanent, as [ErrTooLarge], [ErrInvalid] and [ErrUndecodable] are.

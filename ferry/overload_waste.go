@@ -1,9 +1,11 @@
 package ferry
 
 import (
+	"errors"
 	"sync/atomic"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/conflict"
 )
 
 // waste counts the work of one call of the batch function that helps no caller of Submit.
@@ -41,7 +43,7 @@ func (w *waste) addTo(b *Batch, err error) {
 func isThrottled(err error) (throttled bool) {
 	ignorePanic(func() { // The methods of the error are user code.
 		rejected := failure.IsNotWritten(err) || failure.After(err) > 0
-		throttled = rejected && !failure.IsConflict(err) && !failure.IsPermanent(err) && !isTimeout(err)
+		throttled = rejected && !isConflict(err) && !failure.IsPermanent(err) && !isTimeout(err)
 	})
 	return throttled
 }
@@ -49,10 +51,13 @@ func isThrottled(err error) (throttled bool) {
 // isUnclassified reports whether err leaves open why a retried attempt has failed.
 func isUnclassified(err error) (unclassified bool) {
 	ignorePanic(func() { // The methods of the error are user code.
-		unclassified = !failure.IsConflict(err) && !isTimeout(err)
+		unclassified = !isConflict(err) && !isTimeout(err)
 	})
 	return unclassified
 }
+
+// isConflict also knows a backends.ErrConflict that is not the class of a backends.Error, and so has no methods.
+func isConflict(err error) bool { return failure.IsConflict(err) || errors.Is(err, conflict.Err) }
 
 // Retrying implements [callctx.CallProgress]. It counts the failed attempt if the store has throttled it, or may have.
 func (c *callContext[K, I, O]) Retrying(err error) {

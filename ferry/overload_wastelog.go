@@ -17,6 +17,14 @@ const (
 	minWaste = 10
 )
 
+const (
+	adviceWithoutRetry = "if the store has a quota, put a rate limiter or, usually better, throttle.Retry around each of its requests: " +
+		"see docs/own-store.md#if-the-store-throttles"
+
+	// adviceWithRetry does not say that the quota is used up, because a limit that allows no burst refuses long before that.
+	adviceWithRetry = "the store keeps refusing requests: look up its kind of limit in the table at docs/own-store.md#if-the-store-throttles"
+)
+
 // wasteLog logs when most of the work is wasted by overload, and names the setting that helps. An outage wastes work
 // too, but no setting helps against it. To tell them apart, wasteLog looks at the batches that the store has served:
 // those that succeeded, and those in which a read succeeded after a failed one. The latter matter because a flooded
@@ -25,6 +33,9 @@ const (
 //   - Overload lasts, while the batches that have waited out an outage are served together at its end. So a period
 //     begins with a served batch that has an abandoned input or a throttled attempt, and only its second half counts.
 //   - A quota throttles even the batches that are served, while a shard that is down leaves those alone.
+//
+// An attempt whose error has no class counts as throttled, because a driver's throttles look like that. But so do a
+// store's own conflicts and a dead node behind a balancer. If such errors prevail, the warning only says that attempts fail.
 //
 // A period is evaluated by the first batch that ends after wastePeriod has passed. There is no timer, because an
 // observer is never closed and so could not stop one.
@@ -44,6 +55,8 @@ type wasteCounts struct {
 	delayed   int // how many of those had a throttled attempt
 	withRetry int // how many of those met a throttle in throttle.Retry
 	succeeded int // the number of batches that succeeded
+
+	unclassified int // how many of the throttled attempts had an error without a class
 
 	// These fields cover only the batches that succeeded. The others are logged as failures.
 	inputs     int           // the number of all their inputs
@@ -90,6 +103,7 @@ func (w *wasteLog) count(b Batch, succeeded bool) (period wasteCounts, isOver bo
 // add includes b in the counts.
 func (c *wasteCounts) add(b Batch, succeeded bool) {
 	c.throttled += b.Throttled
+	c.unclassified += int(b.unclassified)
 	if !succeeded && !b.readRecovered {
 		return
 	}
@@ -120,6 +134,10 @@ func (c wasteCounts) report(ctx context.Context, log *slog.Logger) {
 	mostlyAbandoned := c.abandoned >= minWaste && 2*c.abandoned > c.inputs
 
 	switch {
+	case mostlyThrottled && !c.areThrottlesCertain():
+		log.LogAttrs(ctx, slog.LevelWarn, "wasted work: most attempts fail",
+			slog.Int("failed", c.throttled), slog.Int("succeeded", c.succeeded),
+			slog.String("advice", "possible causes are conflicts, a node that is down, and a quota; "+adviceWithoutRetry))
 	case mostlyThrottled:
 		log.LogAttrs(ctx, slog.LevelWarn, "wasted work: most attempts are throttled",
 			slog.Int("throttled", c.throttled), slog.Int("succeeded", c.succeeded),
@@ -132,13 +150,20 @@ func (c wasteCounts) report(ctx context.Context, log *slog.Logger) {
 	}
 }
 
+// areThrottlesCertain reports whether the errors, or throttle.Retry, say that the store has rejected the attempts.
+func (c wasteCounts) areThrottlesCertain() bool {
+	return 2*c.unclassified < c.throttled || c.usesRetry()
+}
+
+// usesRetry reports whether most of the delayed batches met a throttle in throttle.Retry.
+func (c wasteCounts) usesRetry() bool { return 2*c.withRetry > c.delayed }
+
 // quotaAdvice says what to do about throttled attempts.
 func (c wasteCounts) quotaAdvice() string {
-	if 2*c.withRetry > c.delayed {
-		return "the store's quota is used up: raise it, or send fewer inputs"
+	if c.usesRetry() {
+		return adviceWithRetry
 	}
-	return "if the store has a quota, put a rate limiter or, usually better, throttle.Retry around each of its requests: " +
-		"see docs/own-store.md#if-the-store-throttles"
+	return adviceWithoutRetry
 }
 
 // advice names the settings that shorten the callers' wait. They depend on where most of it was spent: in the queue,

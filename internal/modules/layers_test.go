@@ -38,7 +38,7 @@ var layers = []layer{
 
 	{"helpers", "internal/pipeline/ internal/stable/congestion internal/stable/hint internal/stable/lazy internal/stable/rowstore", "retries errors"},
 	{"retries", "schedule internal/pipeline/blame internal/pipeline/callctx", "errors"},
-	{"errors", "failure internal/pipeline/badinput internal/pipeline/unshare", ""},
+	{"errors", "failure internal/pipeline/badinput internal/pipeline/conflict internal/pipeline/unshare", ""},
 }
 
 // layerOf returns the layer with the closest match for a package of this repository, or the zero layer.
