@@ -23,12 +23,15 @@ type modelWindow struct {
 	lastThrottle time.Time
 	nextReview   time.Time
 	served       bool
+
+	lastServed, heldUntil time.Time
+	startRefused          bool
 }
 
 // modelRequests is what a call has reported through package throttle.
 type modelRequests struct {
 	reported, refused, projecting bool
-	viewUntil                     time.Time
+	refusedAt, viewUntil          time.Time
 }
 
 // running returns the number of calls that count towards the window.
@@ -58,17 +61,25 @@ func (m *model) reviewWindow() {
 }
 
 func (m *model) served(c *modelCall, first bool) {
-	if first && !c.requests.refused {
-		m.widen(0.5)
-	}
-	if m.window != nil {
-		m.window.served = true
+	if w := m.window; w != nil {
+		if first && !c.requests.refused && !m.now.Before(w.heldUntil) {
+			m.widen(0.5)
+		}
+
+		until := m.now.Add(min(c.requests.refusedAt.Sub(w.lastServed), time.Second))
+		if c.requests.refused && w.startRefused && until.After(w.heldUntil) {
+			w.heldUntil = until
+		}
+
+		w.served = true
+		w.lastServed = m.now
 	}
 	c.requests.reported = true
 	c.requests.refused = false
 }
 
 func (m *model) throttled(c *modelCall, throttle callctx.Throttle) (resend bool) {
+	atStart := !c.requests.reported
 	c.requests.reported = true
 	commitsAreThrottled := m.window != nil && m.now.Sub(m.window.lastThrottle) < 3*time.Second
 	if m.aborted || c.requests.projecting && !commitsAreThrottled {
@@ -82,9 +93,10 @@ func (m *model) throttled(c *modelCall, throttle callctx.Throttle) (resend bool)
 		resend = m.now.Add(throttle.Pause).Before(c.requests.viewUntil)
 	} else {
 		if m.window == nil {
-			m.window = &modelWindow{batches: m.running() + 32, nextReview: m.now.Add(time.Second)}
+			m.window = &modelWindow{batches: m.running() + 32, nextReview: m.now.Add(time.Second), lastServed: m.now}
 		}
 		m.window.lastThrottle = m.now
+		m.window.startRefused = m.window.startRefused || atStart
 		resend = slices.ContainsFunc(c.parcels, func(p *parcel) bool { return p.want == "" })
 	}
 
@@ -95,6 +107,7 @@ func (m *model) throttled(c *modelCall, throttle callctx.Throttle) (resend bool)
 		m.widen(-1)
 	}
 	c.requests.refused = true
+	c.requests.refusedAt = m.now
 	return resend && !throttle.Last
 }
 

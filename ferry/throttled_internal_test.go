@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
@@ -37,6 +38,61 @@ func TestL195CloseLeavesNoTimer(t *testing.T) {
 			// A request that has outlived Close starts no new timer.
 			assert.Equal(t, call.Throttled(callctx.Throttle{First: true}), false)
 			assert.Equal(t, f.window, nil)
+		})
+	}
+}
+
+// L195: a request is throttled twice, and served after a last pause. Then new requests are served, one each millisecond.
+func TestL195AGapHoldsTheWindow(t *testing.T) {
+	t.Parallel()
+	const gap = 300 * time.Millisecond
+
+	tests := map[string]struct {
+		gap, lastPause time.Duration
+		afterRead      bool // The call's first request was served.
+		servesOthers   bool // Another call is served during the last pause.
+		want           time.Duration
+	}{
+		"for as long again":              {gap: gap, want: gap},
+		"for at most a second":           {gap: 3 * time.Second, want: time.Second},
+		"without the last pause":         {gap: gap, lastPause: time.Second, want: gap},
+		"not for a Retry-After alone":    {lastPause: time.Second},
+		"not under a limit on writes":    {gap: gap, afterRead: true},
+		"not if the store serves others": {gap: gap, lastPause: gap, servesOthers: true},
+	}
+	for name, tt := range tests {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			f, gate := held(Config{})
+			defer f.handle.Close(t.Context())
+			defer close(gate)
+			go f.handle.SubmitAll(t.Context(), numbers(1))
+			synctest.Wait()
+
+			call := f.inFlight.head.value.context
+			if tt.afterRead {
+				call.Served(true)
+			}
+			call.Throttled(callctx.Throttle{First: true})
+			time.Sleep(tt.gap)
+			call.Throttled(callctx.Throttle{})
+			time.Sleep(tt.lastPause)
+			if tt.servesOthers {
+				other := &callContext[int, int, int]{ferry: f}
+				other.Served(false)
+			}
+			call.Served(false)
+
+			windowSize := func() int {
+				f.mu.Lock()
+				defer f.mu.Unlock()
+				return f.window.size
+			}
+
+			began, size := time.Now(), windowSize()
+			for call.Served(true); windowSize() == size; call.Served(true) {
+				time.Sleep(time.Millisecond)
+			}
+			assert.Equal(t, time.Since(began), tt.want)
 		})
 	}
 }

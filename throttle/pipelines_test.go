@@ -181,16 +181,14 @@ func TestL195ACrashIsRepairedDuringAnOverload(t *testing.T) {
 	})
 }
 
-// A quota that is reset each second serves most requests in a burst, so the window stays too wide. The manual's remedy is few slots.
-func TestFewSlotsSuitAQuotaThatIsResetEachSecond(t *testing.T) {
-	assert.InBubble(t, func(t *testing.T) {
-		used := map[time.Duration]int{}
-		s := refusing(func(r request) bool {
-			used[r.age/time.Second]++
-			return used[r.age/time.Second] > 60
-		})
-		submit := openOutbox(t, tableBehind(s), outbox.Options{Lanes: ferry.Config{MaxInFlight: 2}})
+// L195: a quota that is counted per second serves most requests in a burst, which is no sign of spare capacity.
+func TestL195InputsFormBatchesUnderWindowsOfASecond(t *testing.T) {
+	t.Parallel()
+	for name, newServer := range map[string]func() *server{"fixed": withFixedWindows, "sliding": withSlidingWindow} {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			submit := openOutbox(t, tableBehind(newServer()), outbox.Options{})
 
-		offer(load{perSecond: 40, lasts: 20 * time.Second, keys: 20}, submit).wantFewFailures(t)
-	})
+			offer(load{perSecond: 40, lasts: 30 * time.Second, keys: 20}, submit).wantFewFailures(t)
+		})
+	}
 }
