@@ -182,13 +182,11 @@ func TestL195ACrashIsRepairedDuringAnOverload(t *testing.T) {
 }
 
 // L195: a quota that is counted per second serves most requests in a burst, which is no sign of spare capacity.
+// The tests of the benchmarks compare the rate with a limiter's, on sliding windows too.
 func TestL195InputsFormBatchesUnderWindowsOfASecond(t *testing.T) {
-	t.Parallel()
-	for name, newServer := range map[string]func() *server{"fixed": withFixedWindows, "sliding": withSlidingWindow} {
-		assert.RunInBubble(t, name, func(t *testing.T) {
-			submit := openOutbox(t, tableBehind(newServer()), outbox.Options{})
+	assert.InBubble(t, func(t *testing.T) {
+		submit := openOutbox(t, tableBehind(withFixedWindows()), outbox.Options{})
 
-			offer(load{perSecond: 40, lasts: 30 * time.Second, keys: 20}, submit).wantFewFailures(t)
-		})
-	}
+		offer(load{perSecond: 60, lasts: 40 * time.Second, keys: 15}, submit).wantFewFailures(t)
+	})
 }

@@ -68,18 +68,6 @@ func withFixedWindows() *server {
 	})
 }
 
-// withSlidingWindow returns a server that allows 60 requests in any second.
-func withSlidingWindow() *server {
-	var served []time.Duration
-	return refusing(func(r request) bool {
-		if len(served) >= 60 && r.age-served[len(served)-60] < time.Second {
-			return true
-		}
-		served = append(served, r.age)
-		return false
-	})
-}
-
 // ask sends a request through s, and calls serve unless s refuses it.
 func ask[T any](ctx context.Context, s *server, kind, key string, serve func() (T, error)) (T, error) {
 	number, _ := strconv.Atoi(key)
