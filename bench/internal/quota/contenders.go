@@ -117,18 +117,21 @@ func startRows(c *client, config ferry.Config) process {
 	return withSweeper(lanes, projected.NewSweeper(write, c, (*client).PendingKeys))
 }
 
-func startOutbox(c *client, config ferry.Config) process { return openOutbox(c, config) }
-
-func startAtomic(c *client, config ferry.Config) process {
-	return openOutbox(outbox.Atomic(c, c.swapWithRows), config)
+func startOutbox(c *client, config ferry.Config) process {
+	return openOutbox(c, outbox.Options{Lanes: config})
 }
 
-func openOutbox(table outbox.Table[row], config ferry.Config) process {
+func startAtomic(c *client, config ferry.Config) process {
+	return openOutbox(outbox.Atomic(c, c.swapWithRows), outbox.Options{Lanes: config})
+}
+
+func openOutbox(table outbox.Table[row], options outbox.Options) process {
 	step := func(count int, _ input) (int, row, error) { return count + 1, row{count}, nil }
 	write := outbox.New(idOf, step, outbox.Config{})
 
 	// Some loads fail calls on purpose, and the tally counts those.
-	counters, err := outbox.Open(write, table, keyOf, outbox.Options{Lanes: config, Logger: slog.New(slog.DiscardHandler)})
+	options.Logger = slog.New(slog.DiscardHandler)
+	counters, err := outbox.Open(write, table, keyOf, options)
 	if err != nil {
 		panic(err) // Only a wrong argument fails it.
 	}

@@ -3,6 +3,7 @@ package quota
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,13 +17,18 @@ var (
 	job            = workload{Name: "A job of 1000 inputs", Processes: 1, Keys: 500, Arrivals: allAtOnce}
 	afterSpike     = workload{Name: "30 s after a spike", Processes: 1, Keys: 10_000, Arrivals: withSpike}
 
+	// refusingWorkloads run on a token bucket.
 	refusingWorkloads = []workload{twentyKeys, thousandKeys, sharedKeys, sharedThousand, job, afterSpike}
+
+	inFixedWindows  = workload{Name: "20 keys in fixed windows", Processes: 1, Keys: 20, Server: fixedWindowServer}
+	inSlidingWindow = workload{Name: "20 keys in a sliding window", Processes: 1, Keys: 20, Server: slidingWindowServer}
+	rowByRow        = workload{Name: "20 keys with a request per row", Processes: 1, Keys: 20, Server: perRowServer}
 )
 
 // Refusing compares outboxes with a loop on a store that answers 429. Its program must call [ServeIfChild] first.
 var Refusing = suite.Section{
 	Name:    "quota-refusing",
-	Suites:  refusingSuites([]string{"loop", "outbox", "outbox" + withLimiter, "outbox" + withRetry, "Atomic" + withRetry}),
+	Suites:  refusingSuites([]string{"loop", "outbox", "outbox" + withLimiter, "outbox" + withRetry, "Atomic" + withRetry}, inFixedWindows, rowByRow),
 	Rounds:  5,
 	Summary: summarizeRefusing,
 	Virtual: true,
@@ -31,7 +37,7 @@ var Refusing = suite.Section{
 // Pipelines compares throttle.Retry with a tuned limiter for each pipeline, on the store of [Refusing].
 var Pipelines = suite.Section{
 	Name:    "quota-pipelines",
-	Suites:  refusingSuites(withEachRemedy("outbox", "Atomic", "Rows", "fold")),
+	Suites:  refusingSuites(withEachRemedy("outbox", "Atomic", "Rows", "fold"), inFixedWindows, inSlidingWindow),
 	Rounds:  5,
 	Summary: summarizePipelines,
 	Page:    report.Readme,
@@ -46,16 +52,21 @@ func withEachRemedy(pipelines ...string) []string {
 	return names
 }
 
-func refusingSuites(contenders []string) []suite.Suite {
+func refusingSuites(contenders []string, further ...workload) []suite.Suite {
+	return virtualSuites("A store that refuses", slices.Concat(refusingWorkloads, further), contenders, refusingRound)
+}
+
+// virtualSuites returns the only suite of a section, in which each workload has the same contenders.
+func virtualSuites(title string, workloads []workload, contenders []string, newRound func(workload, string, uint64) round) []suite.Suite {
 	var all []suite.Workload
-	for _, w := range refusingWorkloads {
+	for _, w := range workloads {
 		all = append(all, suite.Workload{Name: w.Name, Contenders: contenders})
 	}
 
 	start := func(_ context.Context, _ string, config suite.Config) (suite.Session, error) {
-		return newSession(refusingWorkloads, refusingRound, config), nil
+		return newSession(workloads, newRound, config), nil
 	}
-	return []suite.Suite{{Name: "memory", Title: "A store that refuses", Workloads: all, Start: start}}
+	return []suite.Suite{{Name: "memory", Title: title, Workloads: all, Start: start}}
 }
 
 func refusingRound(w workload, contender string, seed uint64) round {

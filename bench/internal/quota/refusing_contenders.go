@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -29,7 +30,7 @@ const (
 	withLimiter = "+limiter"
 )
 
-// startRefusing starts processes on a store that saves up its quota for a second, and refuses what exceeds it.
+// startRefusing starts processes on a store that refuses what exceeds its quota.
 func (r round) startRefusing() (*store, []process, error) {
 	design, retries := strings.CutSuffix(r.Contender, withRetry)
 	design, limits := strings.CutSuffix(design, withLimiter)
@@ -38,22 +39,27 @@ func (r round) startRefusing() (*store, []process, error) {
 		return nil, nil, errors.New("no contender is named " + r.Contender)
 	}
 
-	remote := newStore(r.Latency, r.Seed)
-	remote.allowance = rate.NewLimiter(rate.Limit(r.Quota), int(r.Quota))
-	remote.bulkInserts = true
+	model := r.Workload.Server.model()
+	remote := newStore(cmp.Or(model.latency, r.Latency), r.Seed)
+	remote.gate = model.gate
+	remote.work = model.work
 
 	var processes []process
 	for range r.Workload.Processes {
-		c := &client{remote, unlimited(), neverResend}
-		var config ferry.Config
+		c := remote.connectUnlimited()
+		c.rowRequests = model.rowRequests
 
+		var config ferry.Config
 		if retries {
 			c.resend = resendByRetry
 		}
 		if limits {
 			share := 0.97 * r.Quota / float64(r.Workload.Processes)
 			c.limiter = rate.NewLimiter(rate.Limit(share), 1)
-			config.MaxInFlight = advisedSlots(share, r.Latency)
+			config.MaxInFlight = advisedSlots(share, remote.latency+remote.work)
+		}
+		if model.slots > 0 {
+			config.MaxInFlight = model.slots / r.Workload.Processes
 		}
 		processes = append(processes, start(c, config))
 	}

@@ -12,21 +12,27 @@ func TestRetryKeepsUpWithATunedLimiter(t *testing.T) {
 		for _, w := range refusingWorkloads {
 			t.Run(pipeline+"/"+w.Name, func(t *testing.T) {
 				t.Parallel()
-				for seed := range uint64(tries) {
-					tuned := refusingRound(w, pipeline+withLimiter, 1+seed).runInBubble(t)
-					assert.Equal(t, tuned.Counts[refusedPerServed], 0)
-
-					got := refusingRound(w, pipeline+withRetry, 1+seed).runInBubble(t)
-					ratio, failed, refused := got.PerSecond/tuned.PerSecond, got.Counts[percentFailed], got.Counts[refusedPerServed]
-					t.Logf("%.2f of the tuned rate, %.1f %% failed, and %.1f refused per served", ratio, failed, refused)
-					if ratio >= 0.85 && failed <= 2 && refused <= 1.6 {
-						return
-					}
-				}
-				t.Error("got no round with 0.85 of the tuned rate, at most 2 % failed calls, and at most 1.6 refused requests per served one")
+				wantRetryKeepsUp(t, pipeline, w, 1.6)
 			})
 		}
 	}
+}
+
+// wantRetryKeepsUp compares Retry with a tuned limiter. maxRefused bounds the refused requests for each served one.
+func wantRetryKeepsUp(t *testing.T, pipeline string, w workload, maxRefused float64) {
+	t.Helper()
+	for seed := range uint64(tries) {
+		tuned := refusingRound(w, pipeline+withLimiter, 1+seed).runInBubble(t)
+		assert.Equal(t, tuned.Counts[refusedPerServed], 0)
+
+		got := refusingRound(w, pipeline+withRetry, 1+seed).runInBubble(t)
+		ratio, failed, refused := got.PerSecond/tuned.PerSecond, got.Counts[percentFailed], got.Counts[refusedPerServed]
+		t.Logf("%.2f of the tuned rate, %.1f %% failed, and %.1f refused per served", ratio, failed, refused)
+		if ratio >= 0.85 && failed <= 2 && refused <= maxRefused {
+			return
+		}
+	}
+	t.Errorf("got no round with 0.85 of the tuned rate, at most 2 %% failed calls, and at most %v refused requests per served one", maxRefused)
 }
 
 // The manual says that an outbox collapses without a remedy, that the loop wins on many keys, and that Atomic catches up.

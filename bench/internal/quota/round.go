@@ -14,8 +14,10 @@ type workload struct {
 	Name            string
 	Processes, Keys int
 	Arrivals        arrivals
-	Routed          bool // Each key has its process. Otherwise each caller has one.
-	Advised         bool // MaxInFlight follows the manual. Otherwise it has its default.
+	Routed          bool   // Each key has its process. Otherwise each caller has one.
+	Advised         bool   // MaxInFlight follows the manual. Otherwise it has its default.
+	Server          server // It matters only if the store refuses.
+	IsScene         bool   // Name is that of a scene, which has its own load and store.
 }
 
 // round is one measurement.
@@ -32,6 +34,10 @@ type round struct {
 
 // run measures the round, and checks the rows. It must be called in a synctest bubble.
 func (r round) run() (load.Sample, error) {
+	if r.Workload.IsScene {
+		return r.playScene()
+	}
+
 	start := r.startLimited
 	if r.Refusing {
 		start = r.startRefusing

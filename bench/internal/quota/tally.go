@@ -72,7 +72,7 @@ func (t *tally) sample(remote *store, took time.Duration, withCosts bool) (load.
 			counts[perInput] += float64(n) / accepted
 		}
 	}
-	if remote.refused > 0 {
+	if remote.refused > 0 && served > 0 {
 		counts[refusedPerServed] = float64(remote.refused) / float64(served)
 	}
 	if len(remote.rows) > 0 && accepted > 0 {
