@@ -62,7 +62,7 @@ func TestL195ATimeoutNamesTheThrottling(t *testing.T) {
 	}
 }
 
-// adviceOn returns the warnings about throttled attempts that an outbox logs under twice the load that withQuota allows.
+// adviceOn returns the warnings about failed attempts that an outbox logs under twice the load that withQuota allows.
 func adviceOn(t *testing.T, start func() *server) (warnings []string) {
 	var log strings.Builder
 	synctest.Test(t, func(t *testing.T) {
@@ -71,7 +71,7 @@ func adviceOn(t *testing.T, start func() *server) (warnings []string) {
 	})
 
 	for line := range strings.Lines(log.String()) {
-		if strings.Contains(line, "most attempts are throttled") {
+		if strings.Contains(line, "wasted work: most attempts") {
 			warnings = append(warnings, line)
 		}
 	}
@@ -86,9 +86,9 @@ func TestL134TheAdviceDependsOnRetry(t *testing.T) {
 		want         string
 	}{
 		"classified errors":             {tooMany(0), true, "throttle.Retry"},
-		"a driver's errors":             {errors.New("429"), true, "throttle.Retry"},
-		"with Retry":                    {tooMany(0), false, "quota is used up"},
-		"with Retry, a driver's errors": {throttled{}, false, "quota is used up"},
+		"a driver's errors":             {errors.New("429"), true, "most attempts fail"},
+		"with Retry":                    {tooMany(0), false, "keeps refusing"},
+		"with Retry, a driver's errors": {throttled{}, false, "keeps refusing"},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -5,13 +5,14 @@
 //
 // # Retry
 //
-// [Table] puts throttle.Retry around each request to a small HTTP store. Start with that: it works with the default
-// lanes, and you need not know the quota. Under overload the store refuses about one request for each that it serves.
+// [Table] puts throttle.Retry around each request to a small HTTP store. It works with the default lanes, and
+// docs/own-store.md#which-limits-it-suits says which limits it suits. Under overload the store refuses about one request
+// for each that it serves.
 //
 // # A limiter
 //
-// [Limited] waits for a rate limiter, so that the store refuses nothing. Choose it if refusals are billed or punished,
-// if the quota is per minute, or below five requests a second per process. Batches hold their concurrency slots while they wait.
+// [Limited] waits for a rate limiter, so that the store refuses nothing. Choose it where that page advises a limiter.
+// Batches hold their concurrency slots while they wait.
 //
 // Keep those slots few: set MaxInFlight to the limiter's rate times the mean duration of a request, rounded
 // up, plus one. That uses the whole quota. Further batches would only queue at the limiter, also between their
