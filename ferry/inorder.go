@@ -35,8 +35,8 @@ var errNoOrder = failure.New("ferry: SubmitInOrder needs a ferry that keeps each
 //
 // A rejection that stores nothing has no fixed place in the order. If you resubmit its input, that is decided again, after
 // the later ones. After a lost reply, the same can happen to an input between two changes of a plain fold, or of an
-// outbox whose key another process commits meanwhile or whose columns change a value: see "Order after a lost reply" in
-// package fold. To prevent that, let the step store a "declined" row.
+// outbox whose key another process commits meanwhile or whose columns change a value. "Order after a lost reply" in
+// package fold lists all cases. To prevent them, let the step store a "declined" row.
 //
 // A batch function that returns [InputErrors] has already decided its whole batch, so only the inputs after that batch
 // are skipped. To keep the order, it must itself fail all inputs after the first that fails.

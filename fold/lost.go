@@ -108,14 +108,16 @@ func (c *call[R, E, K, I, ID, S, O]) restore(write lostWrite[S, O], added []ID) 
 	copy(c.outs, write.outs)
 	c.lost.leading = min(c.lost.leading, write.firstChange)
 
+	// An ID may be rejected, and accepted later in the batch. It was not added before the IDs ahead of it in added.
 	isAdded := make(map[ID]bool, len(added))
-	for _, id := range added {
-		isAdded[id] = true
-	}
-
 	proved := make([]bool, len(c.inputs))
 	for i, input := range c.inputs {
-		proved[i] = !isAdded[c.f.ID(input)]
+		id := c.f.ID(input)
+		if len(added) > 0 && id == added[0] {
+			isAdded[id] = true
+			added = added[1:]
+		}
+		proved[i] = !isAdded[id]
 	}
 	return keptResults{leading: write.firstChange, proved: proved}
 }

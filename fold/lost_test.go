@@ -113,6 +113,13 @@ func TestALaterRejectionStandsOnlyWithAProof(t *testing.T) {
 	assert.Equal(t, unproved.call(t, "aBb", nil), "duplicate accepted duplicate")
 }
 
+func TestARejectionStandsAlthoughItsIDIsAcceptedLater(t *testing.T) {
+	t.Parallel()
+	l := &letters{onWrite: losingTheFirstReply}
+
+	assert.Equal(t, l.call(t, "aBbBB", sameRecord), "duplicate rejected duplicate duplicate duplicate")
+}
+
 func TestALeadingRejectionStandsOnceItsReadIsConfirmed(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {

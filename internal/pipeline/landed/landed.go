@@ -2,8 +2,8 @@
 // the API of package fold (ADR 0136).
 package landed
 
-// Proof returns the IDs of the inputs that next adds to read, if now shows that the store has gone from read to next. If
-// that is in doubt it returns none.
+// Proof returns the IDs of the inputs that next adds to read, in their order, if now shows that the store has gone from read
+// to next. If that is in doubt it returns none.
 //
 // That the IDs are stored proves nothing, because another process may have stored the same inputs in another order.
 type Proof[R any, ID comparable, S any] func(env R, read, next, now S) []ID
