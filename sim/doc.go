@@ -25,6 +25,9 @@
 //		kit.Test(t)
 //	}
 //
+// That test compares the IDs in the record and in the view. To check the view's contents too, set
+// [Kit.Invariant], and let [Kit.InputFor] draw inputs of every kind, such as removals.
+//
 // If you write rows with your own put, also set [Kit.RefuseRow], so that its handling of throttled
 // and unprocessed rows is tested.
 //

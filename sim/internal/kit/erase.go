@@ -37,6 +37,7 @@ type Subject[R any, E error, K comparable, I any, ID comparable, S, O any] struc
 	Park   func(R, context.Context, K, S) error
 
 	RefuseRow func(R, K, ID) (allow func())
+	Invariant func(R, context.Context, K, S) error
 	// ListingsMayLag says that Keys may be eventually consistent.
 	ListingsMayLag bool
 	// AcceptsAll says that the step rejects nothing, so every input that is answered must be stored.
@@ -164,6 +165,11 @@ func (s *Subject[R, E, K, I, ID, S, O]) Open(env R) *Store {
 	}
 	if s.RefuseRow != nil {
 		store.RefuseRow = func(key, id any) func() { return s.RefuseRow(env, key.(K), id.(ID)) }
+	}
+	if s.Invariant != nil {
+		store.Invariant = func(ctx context.Context, key, record any) error {
+			return s.Invariant(env, ctx, key.(K), record.(S))
+		}
 	}
 	if s.rows() {
 		store.Want = func(record any) []any { return erased(s.Of(record.(S))) }

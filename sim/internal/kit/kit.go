@@ -5,7 +5,8 @@
 // sweeper, one operation at a time and with faults, and [Stress] lets many goroutines use the store
 // at once. The first two check every operation against the same laws, in a session. [Expire] then
 // makes requests fail inside the user's functions, and [Backlog] lets many rows wait for one projection.
-// [Overtake] puts a second writer between the requests of one commit.
+// [Overtake] puts a second writer between the requests of one commit. All of these compare IDs, whereas [Judge]
+// lets the user's invariant check the contents of the view.
 //
 // Faults outside of the store are made by the caller of this package. A [Witness] compares what
 // writers were acknowledged with what the store still holds, a [Wire] makes calls through a network
@@ -86,6 +87,11 @@ type Store struct {
 	Second func() *Store
 
 	RefuseRow func(key, id any) (allow func())
+
+	// Invariant compares the view with a record that is not pending. It may be nil.
+	Invariant func(ctx context.Context, key, record any) error
+	// wholePuts makes one operation of all the rows of a put.
+	wholePuts bool
 }
 
 // Rows has the functions of a view with one row per entry.

@@ -62,11 +62,21 @@ func (s *Store) missing(do Do, ctx context.Context, key, record any) (absent []a
 
 // put performs one operation for each row, so that a process can crash between two rows.
 func (s *Store) put(do Do, ctx context.Context, key, record any, ids []any) []error {
+	if s.wholePuts {
+		return s.putWhole(do, ctx, key, record, ids)
+	}
+
 	errs := make([]error, len(ids))
 	for i := range ids {
 		errs[i] = do(ctx, s.putOp(key, record, ids[i:i+1]))
 	}
 	return errs
+}
+
+// putWhole performs one operation for all rows. If any of them fails, all count as failed.
+func (s *Store) putWhole(do Do, ctx context.Context, key, record any, ids []any) []error {
+	err := do(ctx, s.putOp(key, record, ids))
+	return slices.Repeat([]error{err}, len(ids))
 }
 
 func (s *Store) putOp(key, record any, ids []any) Op {

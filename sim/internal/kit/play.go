@@ -19,6 +19,7 @@ type Cast struct {
 // the violation of a law, nil if there is none.
 func Play(ctx context.Context, store *Store, c Cast, next func(options []string) int) (*History, *Violation) {
 	w := c.world(ctx, newSession(store.withoutGuesses())) // Users' scripts name the read of each call.
+	w.checksContents = store.Invariant != nil
 	w.play(func(int) int { return next(w.names()) })
 	return w.history, w.broken
 }

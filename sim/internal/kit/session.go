@@ -22,6 +22,8 @@ type session struct {
 	held, former *stamped
 	// modified says how missing has first changed its record in place. It is empty if it has not.
 	modified string
+	// checksContents says that each write is also checked with the store's Invariant.
+	checksContents bool
 }
 
 // stamped is a record, and the state at which it was seen.
@@ -76,6 +78,11 @@ func (s *session) perform(ctx context.Context, who string, op Op, event string, 
 	}
 	if s.broken == nil {
 		s.checkState(before)
+	}
+	if s.broken == nil && s.checksContents && op.Kind.writes() && len(s.state.Log) > 0 {
+		if _, _, v := s.store.checkContents(ctx, s.key, op.Kind, before.Pending); v != nil {
+			s.broke(v.Law, "%s", v.Text)
+		}
 	}
 	return err
 }
