@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"testing"
+
+	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/memory"
@@ -36,6 +39,21 @@ func TestPipelineThroughFaults(t *testing.T) {
 		return record.Body.Recent.IDs()[:view.Entries], nil
 	}
 	kit.PendingKeys = Store.PendingKeys
+
+	// IDs do not show wrong amounts. These two fields check the contents of the view.
+	kit.InputFor = func(account string, _ Record) *rapid.Generator[Entry] {
+		return rapid.Custom(func(t *rapid.T) Entry {
+			return Entry{ID: rapid.String().Draw(t, "id"), Account: account, Cents: rapid.Int64Range(-5, 5).Draw(t, "cents")}
+		})
+	}
+	kit.Invariant = func(_ Store, ctx context.Context, account string, record Record) error {
+		view, _, err := store.View(ctx, account)
+		if err == nil && view != record.Body.Statement {
+			return fmt.Errorf("the view is %+v, want %+v", view, record.Body.Statement)
+		}
+		return err
+	}
+
 	kit.VirtualTime, kit.Histories = true, 200
 	kit.Test(t)
 }
