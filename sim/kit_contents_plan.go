@@ -95,8 +95,8 @@ func (k *Kit[R, E, K, I, ID, S, O]) generatorFor(key K, record S, n int) (inputs
 	return inputs, nil
 }
 
-// applied returns the record after an input. It ignores a panic of the step, which may need a record that ReadFor
-// has returned. If the step also panics for such a record, the history reports that.
+// applied returns the record after an input. It ignores a panic of the step and leaves the report to the history,
+// in which the step gets records that the store has returned.
 func (k *Kit[R, E, K, I, ID, S, O]) applied(record S, input I) (after S) {
 	var ignored error
 	defer failure.Recover(&ignored)

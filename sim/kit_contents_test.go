@@ -39,7 +39,7 @@ func TestL198CorrectContentsPass(t *testing.T) {
 	}
 }
 
-// The kits that bring their own step take the fields too. The step of a log needs a record from ReadFor.
+// The kits that bring their own step take the fields too.
 func TestContentsOfKitsWithTheirOwnStep(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -90,9 +90,6 @@ func (j *judge) call(do Do, retry schedule.Schedule, ctx context.Context, ns []i
 	}
 
 	answers, err := j.store.Call(do, retry, ctx, j.key, ns)
-	for _, answer := range answers {
-		j.notePanic("the projection", answer.Err)
-	}
 	return returnedText(answers, err), err
 }
 
