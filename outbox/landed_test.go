@@ -23,12 +23,33 @@ func spelling() outbox.Pipeline[string, string, string] {
 	return outbox.New(func(letter string) string { return letter }, step, outbox.Config{Retry: schedule.Recurs(1)})
 }
 
-// The write of "axb" is lost, and a rival commits before the retry. Unless that has the same effect, x must be decided again.
+// afterRival loses the write of "axb", and lets rival act before the retry. It returns the state at the end.
+func afterRival(t *testing.T, table outbox.Table[string], rival func()) string {
+	t.Helper()
+	type record = outbox.Record[string, string]
+
+	write, lost := spelling(), false
+	commit := write.Fold.Write
+	write.Fold.Write = func(table outbox.Table[string], ctx context.Context, key string, read, next record) (record, error) {
+		if lost {
+			return commit(table, ctx, key, read, next)
+		}
+
+		lost = true
+		rival()
+		return read, backends.ErrUnknown
+	}
+
+	assert.Value(write.Provide(table).Call(t.Context(), "k", []string{"a", "x", "b"}))
+	return assert.Value(write.Fold.Read(table, t.Context(), "k")).State
+}
+
+// x must be decided again, unless one commit has had the same effect as the lost write.
 func TestARivalsCommitIsNoProofOfALostWrite(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		rival []string // Its batches.
-		want  string
+		batches []string
+		want    string
 	}{
 		"the same batch":                 {[]string{"axb"}, "ab"},
 		"the same IDs in another order":  {[]string{"ba"}, "bax"},
@@ -39,25 +60,23 @@ func TestARivalsCommitIsNoProofOfALostWrite(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			table := outbox.InMemory[string]()
-			rival := spelling()
-
-			write, lost := rival, false
-			write.Fold.Write = func(
-				table outbox.Table[string], ctx context.Context, key string, read, next outbox.Record[string, string],
-			) (outbox.Record[string, string], error) {
-				if lost {
-					return rival.Fold.Write(table, ctx, key, read, next)
+			rival := func() {
+				for _, batch := range tt.batches {
+					assert.Value(spelling().Provide(table).Call(t.Context(), "k", strings.Split(batch, "")))
 				}
-
-				lost = true
-				for _, batch := range tt.rival {
-					assert.Value(rival.Provide(table).Call(ctx, key, strings.Split(batch, "")))
-				}
-				return read, backends.ErrUnknown
 			}
-
-			assert.Value(write.Provide(table).Call(t.Context(), "k", []string{"a", "x", "b"}))
-			assert.Equal(t, assert.Value(write.Fold.Read(table, t.Context(), "k")).State, tt.want)
+			assert.Equal(t, afterRival(t, table, rival), tt.want)
 		})
 	}
+}
+
+func TestTwoCommitsWhoseRowsWaitAreNoCommitAndProjection(t *testing.T) {
+	t.Parallel()
+	table := struct{ outbox.Table[string] }{outbox.InMemory[string]()}
+	rival := func() {
+		for _, letter := range []string{"a", "b"} {
+			assert.Value(spelling().Fold.Provide(table).Call(t.Context(), "k", []string{letter}))
+		}
+	}
+	assert.Equal(t, afterRival(t, table, rival), "abx")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -35,6 +36,13 @@ func TestAFoldOfTheUsersOwnNeedNotKeepTheOrder(t *testing.T) {
 
 // zonedTable returns times in a zone of its own, as a column of timestamptz does.
 type zonedTable struct{ outbox.Table[time.Time] }
+
+var earlyInUTC = regexp.MustCompile(`T00:00:(\d\d)Z`)
+
+func (z zonedTable) Get(ctx context.Context, key string) ([]byte, string, error) {
+	body, token, err := z.Table.Get(ctx, key)
+	return earlyInUTC.ReplaceAll(body, []byte("T01:00:${1}+01:00")), token, err
+}
 
 func (z zonedTable) Find(ctx context.Context, key string, ids []string) (map[string]time.Time, error) {
 	rows, err := z.Table.Find(ctx, key, ids)
