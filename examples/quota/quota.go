@@ -6,7 +6,7 @@
 // # Retry
 //
 // [Table] puts throttle.Retry around each request to a small HTTP store. It works with the default lanes, and
-// docs/own-store.md#which-limits-it-suits says which limits it suits. Under overload the store refuses about one request
+// docs/own-store.md#if-the-store-throttles says which limits it suits. Under overload the store refuses about one request
 // for each that it serves.
 //
 // # A limiter
