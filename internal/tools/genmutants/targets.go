@@ -32,6 +32,7 @@ var notShipped = []string{
 	"internal/assert",
 	"internal/isolation",
 	"internal/modules",
+	"internal/ordertest",
 	"internal/outboxtest",
 	"internal/servicetest",
 	"internal/testenv",
