@@ -3,6 +3,7 @@ package stepcheck_test
 import (
 	"context"
 	"encoding/json"
+	"flag"
 	"maps"
 	"regexp"
 	"slices"
@@ -10,19 +11,26 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/pipeline/landed"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim/internal/stepcheck"
 )
 
+// Without the proof, only a rejection between two changes is reordered. A hundred histories miss that for a third of the seeds,
+// so this test plays more. It is not parallel, because that takes a flag.
 func TestL197ARetryThatReordersItsBatchIsReported(t *testing.T) {
-	t.Parallel()
+	checks := flag.Lookup("rapid.checks").Value
+	before := checks.String()
+	assert.Must(t, checks.Set("2000"))
+	defer func() { assert.NoError(t, checks.Set(before)) }()
+
 	s := turnstile()
 
 	type record = outbox.Record[int, int]
 	landed.SetProof(&s.Write.Fold, func(outbox.Table[int], record, record, record) []string { return nil })
 
-	mustFail(t, s, `applied in its order.*a retry has applied i\d+ after a later input.*lost`)
+	mustFail(t, s, `applied in its order.*a retry has applied i\d+ after a later input of its batch`)
 }
 
 func TestAFoldOfTheUsersOwnNeedNotKeepTheOrder(t *testing.T) {
