@@ -3,9 +3,9 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270102192405-06892681009e
+	github.com/goferry/goferry v0.0.0-20270103023250-7b938685e2d0
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270102192405-06892681009e
-	github.com/goferry/goferry/backends/postgres v0.0.0-20270102192405-06892681009e
+	github.com/goferry/goferry/backends/postgres v0.0.0-20270103023250-7b938685e2d0
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20270102192405-06892681009e
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
