@@ -52,7 +52,7 @@ func warnOfMissingWindow(ctx context.Context, key string) {
 		"stop any writers that have none", "key", key)
 }
 
-// fallbackLog warns if the request of [Atomic] always fails. No caller notices that, because the five requests take
+// fallbackLog warns if the commit of [Atomic] always fails. No caller notices that, because the two writes take
 // over. A nil fallbackLog does nothing.
 type fallbackLog struct {
 	mu     sync.Mutex
@@ -71,7 +71,7 @@ func (l *fallbackLog) wroteThrough() {
 	l.streak = sweeplog.Streak{}
 }
 
-// fellBack is called after a commit's Swap has succeeded. cause is the error of the sixth request, or nil if none was made.
+// fellBack is called after a commit's Swap has succeeded. cause is the error of the commit of [Atomic], or nil if it was not called.
 // Both had the same token, so neither another writer nor a duplicate explains that error.
 func (l *fallbackLog) fellBack(ctx context.Context, key string, cause error) {
 	if l == nil || cause == nil || errors.Is(cause, backends.ErrConflict) {
