@@ -33,7 +33,9 @@ func simulated(name string, measure time.Duration, summary func(*report.Tables, 
 		}}, nil
 	}
 	// The queue of a hot key takes about a second to reach its length.
-	return suite.Section{Name: name, Suites: []suite.Suite{s}, Rounds: 5, Window: load.Window{Warm: time.Second, Measure: measure}, Summary: summary}
+	window := load.Window{Warm: time.Second, Measure: measure}
+
+	return suite.Section{Name: name, Page: report.Readme, Suites: []suite.Suite{s}, Rounds: 5, Window: window, Summary: summary}
 }
 
 var throughput = simulated("throughput", 400*time.Millisecond, summarizeThroughput,

@@ -19,7 +19,7 @@ var lookups = simulated("lookups", 400*time.Millisecond, summarizeLookups,
 	lookingUp("1,000 callers, 1,000 keys", 1, loadMany(1000, 1000)),
 	lookingUp("1,000 callers, 10 keys", 1, loadMany(1000, 10)),
 	lookingUp("50 posts, 500 comments", 3, loadTree),
-).On(report.Readme)
+)
 
 // query makes the lookups of one request. It gets a function for each table of the store.
 type query func(ctx context.Context, from []loaders.Load) error

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
 	"github.com/goferry/goferry/examples/existing/owntable"
 	"github.com/goferry/goferry/failure"
@@ -39,7 +40,7 @@ var threeInstances = workload{
 // OwnTable compares the example owntable with one SQL transaction per entry on the same table of lines.
 var OwnTable = suite.Section{
 	Name: "owntable", Rounds: 5, Window: load.Window{Warm: 100 * time.Millisecond, Measure: 400 * time.Millisecond},
-	Summary: summarizeLoad,
+	Summary: summarizeLoad, Page: report.Readme,
 	Suites: []suite.Suite{ownTableSuite(slices.Concat(
 		pooledLoadsAt(0, "", onOwnTable), []workload{threeInstances}, pooledLoadsAt(time.Millisecond, " at 1 ms", onOwnTable),
 	))},

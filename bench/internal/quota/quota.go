@@ -39,6 +39,7 @@ var Section = suite.Section{
 	Suites:  []suite.Suite{{Name: "memory", Title: "A store with a quota", Workloads: suiteWorkloads(), Start: startSession}},
 	Rounds:  9,
 	Summary: summarize,
+	Page:    report.Readme,
 	Virtual: true,
 }
 
