@@ -37,7 +37,7 @@ func notes(views ...goferry.View[note]) goferry.Definition[int, note, note] {
 	return d
 }
 
-// The counts are those of docs/benchmarks.md, and include the deliveries and their checkpoints. Virtual time stands
+// The counts are those of bench/README.md, and include the deliveries and their checkpoints. Virtual time stands
 // still, so no sweeper polls.
 func TestRoundTripsOfALoneCaller(t *testing.T) {
 	t.Parallel()

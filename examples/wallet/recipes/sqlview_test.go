@@ -95,7 +95,7 @@ func testManyKeysShareThePool(t *testing.T, db goferry.DB, tables *sql.DB) {
 	assert.Equal(t, sumOf(t, tables, "total"), "300")
 }
 
-// The statement in upgrading.md converts a table without the column view, while old processes keep writing to it.
+// The statement in the changelog converts a table without the column view, while old processes keep writing to it.
 func testRepairOfApplied(t *testing.T, db goferry.DB, tables *sql.DB) {
 	const oldInsert = "INSERT INTO applied (uid) VALUES ('%s') ON CONFLICT DO NOTHING"
 
@@ -109,7 +109,7 @@ func testRepairOfApplied(t *testing.T, db goferry.DB, tables *sql.DB) {
 	after, err := old.Submit(t.Context(), "alice", "2", Paid{2})
 	assert.Must(t, err)
 
-	page, err := os.ReadFile("../../../docs/upgrading.md")
+	page, err := os.ReadFile("../../../CHANGELOG.md")
 	assert.Must(t, err)
 	repair := regexp.MustCompile(`ALTER TABLE applied [^;]*;`).Find(page)
 	exec(t, tables, fmt.Sprintf(oldInsert, before.UID()), string(repair), fmt.Sprintf(oldInsert, after.UID()))
