@@ -89,7 +89,9 @@ func summarizePipelines(t *report.Tables, r suite.Result) {
 			remedy = "no remedy"
 		}
 		row := t.Row("inputs/s of "+pipeline, r.Workload)
-		row.Set(remedy, rateCell(r, c))
+		if pipeline != "outbox" && pipeline != "Atomic" { // [Refusing] publishes their rates.
+			row.Set(remedy, rateCell(r, c))
+		}
 
 		tuned := pipeline + withLimiter
 		if c == pipeline+withRetry && r.Samples[tuned] != nil {
