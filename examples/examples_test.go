@@ -30,7 +30,8 @@ func TestManualShowsWholePrograms(t *testing.T) {
 // make demo is a newcomer's first command, so it must download no module that goferry on SQLite does not need.
 func TestDemoNeedsOnlySQLite(t *testing.T) {
 	t.Parallel()
-	recipe := regexp.MustCompile(`(?m)^demo:.*\n(?:\t.*\n)*?\tgo -C examples run (.*)`).FindStringSubmatch(read(t, "../Makefile"))
+	// The match ends with the package, because the flags after it are the program's.
+	recipe := regexp.MustCompile(`(?m)^demo:.*\n(?:\t.*\n)*?\tgo -C examples run (.*?\./\w+)`).FindStringSubmatch(read(t, "../Makefile"))
 	if recipe == nil {
 		t.Fatal("make demo does not run an example")
 	}

@@ -18,8 +18,9 @@ const (
 	viewName = "the view"
 	intro    = "Clients book entries to accounts, and each account has a view, its statement, which goes down for a while.\n" +
 		"This run shows that bookings continue, that the view catches up by itself, and what batching gains."
-	windowCost = "Answers get slower until the windows are full: this demo lets an account keep its last %d IDs to recognize duplicates,\n" +
-		"and every commit decodes and rewrites them all. The examples projectedrows and logs need no window."
+	windowCost = "An account recognizes duplicates by a window of its last IDs, and every commit decodes and rewrites them all.\n" +
+		"The pipeline in examples/projectedwrites/main.go keeps %d. Only the demo's clients get a window of %d, so that a later\n" +
+		"run can repeat their entries, and answers slow down while it fills. The examples projectedrows and logs need no window."
 	readNext = "Read examples/projectedwrites/main.go next, which has this pipeline."
 )
 
@@ -44,7 +45,7 @@ func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 
 	return demo.Parts{
 		Intro:    intro,
-		Note:     fmt.Sprintf(windowCost, demoWindow),
+		Note:     fmt.Sprintf(windowCost, window, demoWindow),
 		ReadNext: readNext,
 		Submit:   l.submit,
 		Close:    l.Close,

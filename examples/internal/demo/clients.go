@@ -116,8 +116,11 @@ func (r *run) phase(format string, args ...any) {
 	r.say("Phase %d: %s", r.phases.Add(1), fmt.Sprintf(format, args...))
 }
 
-// say prints a line that begins with the time since the start.
+// say prints a line that begins with the time since the start. With -brief it prints nothing.
 func (r *run) say(format string, args ...any) {
+	if r.options.Brief {
+		return
+	}
 	r.println(fmt.Sprintf("%6.1fs  %s", time.Since(r.began).Seconds(), fmt.Sprintf(format, args...)))
 }
 

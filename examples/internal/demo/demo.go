@@ -30,6 +30,7 @@ type Options struct {
 	Outage, Think          time.Duration
 	Seed                   uint64
 	Input, Store           string
+	Brief                  bool
 
 	// Witness is no flag. A test sets it to get the events of [Options.CountViewWrite] too.
 	Witness func(faults.Event)
@@ -95,6 +96,7 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	flags.StringVar(&o.Store, "store", "sqlite",
 		"`where` the entries are kept: sqlite, in a temporary file; sqlite:FILE, which a later run goes on with (projectedwrites recognizes the last 1000 entries of an account, the others all); memory; "+
 			"or, except for logs, sheets (a fake of Google Sheets) or sheets:ID (with application-default credentials)")
+	flags.BoolVar(&o.Brief, "brief", false, "print a summary instead of the progress and the full report, and measure batching on one account")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
@@ -132,8 +134,7 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return 1
 	}
 	r := &run{Parts: parts, options: o, broken: broken, total: total, stderr: stderr, began: time.Now()}
-	r.println(parts.Intro + "\n")
-	r.say("the store is %s, with simulated delays and faults (-seed %d)", describe(o.Store), o.Seed)
+	r.introduce(stdout)
 	badLines, err := r.writeAndCheck(ctx, source, stdout)
 	err = errors.Join(err, r.End())
 	switch {
@@ -145,6 +146,17 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return 2
 	}
 	return 0
+}
+
+// introduce says what the run will do.
+func (r *run) introduce(stdout io.Writer) {
+	if r.options.Brief {
+		r.introduceBriefly(stdout)
+		return
+	}
+
+	r.println(r.Intro + "\n")
+	r.say("the store is %s, with simulated delays and faults (-seed %d)", describe(r.options.Store), r.options.Seed)
 }
 
 // writeAndCheck does the work, and returns how many lines were bad.
@@ -164,6 +176,13 @@ func (r *run) writeAndCheck(ctx context.Context, source iter.Seq2[ledger.Entry, 
 	}
 	if err == nil {
 		gain, err = r.compare(ctx)
+	}
+
+	if r.options.Brief {
+		if err == nil {
+			r.summarize(stdout, entries, gain)
+		}
+		return badLines, err
 	}
 
 	r.table(stdout)
@@ -196,6 +215,9 @@ type run struct {
 	sweeper sync.WaitGroup
 	stop    context.CancelFunc
 	phases  atomic.Int64
+
+	// downtime is nil unless a run with -brief has had its outage. Read it only after writeAll.
+	downtime *downtime
 }
 
 // writeAll lets the clients write every entry of source, through the outage, and answers how many
@@ -243,7 +265,11 @@ func (r *run) outage(ctx context.Context) {
 	}
 	r.phase("%s is down for %v; entries are still saved, and wait for it", r.broken, r.options.Outage)
 	r.Break()
-	_ = schedule.Sleep(ctx, r.options.Outage)
+	if r.options.Brief {
+		r.downtime = r.watchOutage(ctx)
+	} else {
+		_ = schedule.Sleep(ctx, r.options.Outage)
+	}
 	r.Heal()
 	r.phase("%s is back, and catches up through new bookings and the sweeper", r.broken)
 }
