@@ -1,27 +1,66 @@
 package ferrysim
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/sim/internal/explore"
+	"github.com/goferry/goferry/sim/internal/records"
 )
 
-// The page has a block of three commands, and then a block that quotes the output of the first.
 func TestTheManualShowsThreeFailures(t *testing.T) {
 	t.Parallel()
+	checkCommands(t, "../README.md", "must never disappear", "(throttled)", "(crashes")
+}
+
+func TestTheReadmeShowsALostWrite(t *testing.T) {
+	t.Parallel()
+	checkCommands(t, "../../README.md", "must never disappear")
+}
+
+// Each name in the page's table selects one rule, whose absence breaks the law that the row describes.
+func TestTheManualListsRulesToSwitchOff(t *testing.T) {
+	t.Parallel()
+	laws := map[string]explore.Law{
+		"An entry is lost":            records.Grows,
+		"An entry is applied twice":   records.Once,
+		"An entry is projected twice": records.Once,
+		"A caller is misled":          records.Truth,
+		"A view stays behind":         records.Finished,
+		"A row is written twice":      records.Once,
+		"A missing row is forgotten":  records.HonestMarker,
+	}
 
 	page, err := os.ReadFile("../../docs/testing.md")
 	assert.Must(t, err)
+	_, table, _ := strings.Cut(string(page), "| `NAME` |\n")
+	rows := regexp.MustCompile("(?m)^\\| .* \\| (.*) \\| `(.*)` \\|$").FindAllStringSubmatch(table, -1)
+	assert.Equal(t, len(rows), len(laws))
+
+	for _, row := range rows {
+		damage, names := row[1], row[2]
+		for name := range strings.SplitSeq(names, "`, `") {
+			output := runDocumented(t, fmt.Sprintf("go run ./cmd/ferrysim -off %q", name))
+			assert.Contains(t, output, fmt.Sprintf("(the law %q)", laws[damage]))
+		}
+	}
+}
+
+// checkCommands runs a page's block of commands, whose outputs must contain shown, one text each. The next
+// block must be an excerpt of the first output.
+func checkCommands(t *testing.T, path string, shown ...string) {
+	t.Helper()
+	page, err := os.ReadFile(path)
+	assert.Must(t, err)
 
 	blocks := regexp.MustCompile("(?s)```\n(go run ./cmd/ferrysim .*?)```.*?```\n(.*?)```")
-	shown := []string{"must never disappear", "(throttled)", "(crashes"}
-
 	match := blocks.FindStringSubmatch(string(page))
 	if match == nil || strings.Count(match[1], "\n") != len(shown) {
-		t.Fatalf("got %q, want three commands and an excerpt", match)
+		t.Fatalf("got %q, want %d commands and an excerpt", match, len(shown))
 	}
 	commands, excerpt := strings.Split(match[1], "\n"), match[2]
 
@@ -37,7 +76,7 @@ func TestTheManualShowsThreeFailures(t *testing.T) {
 // runDocumented returns the output of a command line. Only -off may break a law, and it must.
 func runDocumented(t *testing.T, line string) string {
 	t.Helper()
-	match := regexp.MustCompile(`^go run \./cmd/ferrysim (-\w+) "([\w ]+)"(?: +#.*)?$`).FindStringSubmatch(line)
+	match := regexp.MustCompile(`^go run \./cmd/ferrysim (-\w+) "([\w :]+)"(?: +#.*)?$`).FindStringSubmatch(line)
 	if match == nil {
 		t.Fatalf("got %q, want a command with one flag", line)
 	}

@@ -20,6 +20,17 @@
 //   - "a view tells entries apart" breaks if the view deduplicates by ID or Time instead of UID.
 //   - "a view has the expected contents" breaks if an event or an entry is omitted. It needs
 //     [Kit].WantView.
+//
+// # What a pass does not show
+//
+//   - A wrong business rule, such as a quota that never resets, unless [Kit].Invariant states the rule.
+//   - What the generator misses. With -v the test logs what the histories have reached, and a zero where
+//     you expect activity points to such a gap.
+//   - The deletion of keys, unless you set [Kit].Delete.
+//   - Retention and long timers under faults, which last less than a virtual minute at a time. Shorten
+//     both in the test.
+//   - A TxView, which needs a database.
+//   - An event that no recording of [CheckRecorded] contains.
 package servicesim
 
 import (
@@ -170,7 +181,8 @@ var recording = flag.Bool("servicesim.record", false, "record the logs of each d
 // must be what evolve makes of its events, and so must what Migrate makes of an earlier one.
 //
 // The flag -servicesim.record writes the files of the current versions, from 100 generated commands.
-// It writes nothing if the check fails, and never changes the files of other versions.
+// It writes nothing if the check fails, and never changes the files of other versions. Without the flag,
+// CheckRecorded fails if the current version has no file.
 func CheckRecorded(t *testing.T, dir string, kits ...Service) {
 	t.Helper()
 	if err := checkRecorded(t, dir, kits, *recording); err != nil {
