@@ -142,7 +142,7 @@ func depositHandler(wallets *outbox.Outbox[Wallet, Deposit, Receipt]) http.Handl
 		switch {
 		case failure.IsBadInput(err):
 			http.Error(w, "the deposit cannot be stored", http.StatusBadRequest)
-		case err != nil: // It may be booked all the same.
+		case err != nil: // It may be applied all the same.
 			slog.Warn("deposit failed", "error", err)
 			http.Error(w, "retry with the same Idempotency-Key", http.StatusServiceUnavailable)
 		case outcome.Result.Rejection != nil:

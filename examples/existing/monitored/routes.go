@@ -50,7 +50,7 @@ func depositHandler(wallets *Wallets) http.HandlerFunc {
 		switch {
 		case failure.IsBadInput(err):
 			http.Error(w, "bad account or Idempotency-Key", http.StatusBadRequest)
-		case err != nil: // It may be booked all the same.
+		case err != nil: // It may be applied all the same.
 			http.Error(w, "retry with the same Idempotency-Key", http.StatusServiceUnavailable)
 		case outcome.Result.Rejection != nil:
 			http.Error(w, outcome.Result.Rejection.Error(), http.StatusUnprocessableEntity)
