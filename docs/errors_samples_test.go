@@ -90,7 +90,11 @@ func ofStore(class, cause error) sample {
 // whether it is permanent, and the tests of that module check its class.
 func ofDatabase(class error, module, name string) sample {
 	return func(t *testing.T) error {
-		declaration := regexp.MustCompile(`\t` + name + ` += \w+\.New\(`).FindString(read(t, "../backends/"+module+"/error.go"))
+		file := "../backends/" + module + "/error.go"
+		if module == "postgres" {
+			file = "../backends/postgres/internal/pgerr/pgerr.go"
+		}
+		declaration := regexp.MustCompile(`\t` + name + ` += \w+\.New\(`).FindString(read(t, file))
 
 		var cause error
 		switch {
