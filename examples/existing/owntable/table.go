@@ -62,7 +62,7 @@ func (t *Table) Swap(ctx context.Context, account, token string, body []byte, pe
 	return next, t.swapWith(ctx, `SELECT swap_account($1, $2, $3, $4, $5)`, []any{account, token, next, body, pending})
 }
 
-// Commit is the sixth request, for [outbox.Atomic]. It swaps the record and inserts the lines, both or neither.
+// Commit is the sixth method, for [outbox.Atomic]. It swaps the record and inserts the lines, both or neither.
 func (t *Table) Commit(ctx context.Context, account, token string, body []byte, entries []outbox.Entry[Line]) (next string, err error) {
 	var lines columns
 	lines.add(entries)
