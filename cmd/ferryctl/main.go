@@ -3,6 +3,8 @@
 //
 //	ferryctl -h
 //	ferryctl status accounts.db
+//
+// In a module that has it as a tool, "go install tool" installs it.
 package main
 
 import "github.com/goferry/goferry/cmd/ferryctl/ctl"
