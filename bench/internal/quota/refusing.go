@@ -88,13 +88,16 @@ func summarizePipelines(t *report.Tables, r suite.Result) {
 		if !hasRemedy {
 			remedy = "no remedy"
 		}
-		row := t.Row("inputs/s of "+pipeline, r.Workload)
-		if pipeline != "outbox" && pipeline != "Atomic" { // [Refusing] publishes their rates.
-			row.Set(remedy, rateCell(r, c))
+
+		table := pipeline
+		if pipeline != "outbox" && pipeline != "Atomic" { // [Refusing] publishes the rates of those two.
+			table = "inputs/s of " + pipeline
+			t.Row(table, r.Workload).Set(remedy, rateCell(r, c))
 		}
 
 		tuned := pipeline + withLimiter
 		if c == pipeline+withRetry && r.Samples[tuned] != nil {
+			row := t.Row(table, r.Workload)
 			row.Set("Retry/limiter", r.RatioTo(c, tuned).WithRange())
 			row.Set(refusedPerServed, fmt.Sprintf("%.1f", r.Count(c, refusedPerServed).Median()))
 		}
