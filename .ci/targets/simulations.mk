@@ -18,27 +18,27 @@ sim-race: ## the simulators under the race detector
 	go test -count=1 -timeout=20m -race ./sim/internal/records/scenarios ./sim/internal/logs/scenarios -args -sim.histories=$(RACED)
 
 sim-all: ## every interleaving of larger scenarios, and over a million random histories
-	go test -count=1 -timeout=20m -v -run 'TestExplore|TestPartialHeal|Simulation|TestRefines' ./sim/internal/records/scenarios -args -sim.full -sim.histories=$(HISTORIES)
+	.ci/go-test -count=1 -timeout=20m -v -run 'TestExplore|TestPartialHeal|Simulation|TestRefines' ./sim/internal/records/scenarios -args -sim.full -sim.histories=$(HISTORIES)
 	@# A history of a log takes five times as long.
-	go test -count=1 -timeout=20m -v -run 'TestExplore|Simulation' ./sim/internal/logs/scenarios -args -sim.full -sim.histories=$$(($(HISTORIES) / 4))
+	.ci/go-test -count=1 -timeout=20m -v -run 'TestExplore|Simulation' ./sim/internal/logs/scenarios -args -sim.full -sim.histories=$$(($(HISTORIES) / 4))
 
 tables: ## write sim/verification-tables.md, after an exploration has changed (five minutes)
-	go test -count=1 -timeout=20m -p 1 -run 'TestExplore|TestPartialHeal' ./sim/internal/records/scenarios ./sim/internal/logs/scenarios -args -sim.full -sim.tables
+	.ci/go-test -count=1 -timeout=20m -p 1 -run 'TestExplore|TestPartialHeal' ./sim/internal/records/scenarios ./sim/internal/logs/scenarios -args -sim.full -sim.tables
 
 # Runs the command $1 in two processes at once, because rapid plays one history at a time. Each draws its own seed.
 twice = printf '1\n2\n' | xargs -P 2 -I @ $1
 
 histories: EACH := 10000
 histories: ## two times EACH=10000 histories of a correct service, in which servicesim must report nothing
-	$(call twice,go test -count=1 -timeout=60m -run TestACorrectServicePasses ./sim/servicesim -args -histories=$(EACH) -rapid.shrinktime=30s)
+	$(call twice,.ci/go-test -count=1 -timeout=60m -run TestACorrectServicePasses ./sim/servicesim -args -histories=$(EACH) -rapid.shrinktime=30s)
 
 shop: EACH := 5000
 shop: ## two times EACH=5000 histories of two services with every feature on
-	$(call twice,go test -count=1 -timeout=60m -run TestTheShopLosesNoMoney ./sim/servicesim -args -shop.histories=$(EACH) -rapid.shrinktime=30s)
+	$(call twice,.ci/go-test -count=1 -timeout=60m -run TestTheShopLosesNoMoney ./sim/servicesim -args -shop.histories=$(EACH) -rapid.shrinktime=30s)
 
 seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
-	RAPID_CHECKS=200 go -C backends/sheets test -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
-	go -C backends/sheets test -count=1 -timeout=20m -run '^Test(WriteThrough)?Conformance$$' ./sheetstore -args -seed=0 -through
+	RAPID_CHECKS=200 .ci/go-test -C backends/sheets -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
+	.ci/go-test -C backends/sheets -count=1 -timeout=20m -run '^(TestConformance|TestWriteThroughConformance)$$' ./sheetstore -args -seed=0 -through
 
 formal: ## model-check the small configurations of the specifications with TLC (needs java and python3)
 	formal/run -fast
