@@ -39,7 +39,7 @@ var samples = map[string][]sample{
 	"ferry.ErrGoexit":          {ofBatch(ferry.ErrGoexit)},
 	"ferry.CountError":         {ofBatch(&ferry.CountError{Got: 1, Want: 2})},
 	"ferry.InputErrors":        {ofBatch(fmt.Errorf("wrapped: %w", ferry.InputErrors{backends.ErrTooLarge}))},
-	"failure.PanicError":       {ofBatch(&failure.PanicError{Value: "boom"})},
+	"failure.PanicError":       {panickingStep, ofBatch(&failure.PanicError{Value: "boom"})},
 	"context.Canceled":         {ofBatch(context.Canceled)},
 	"context.DeadlineExceeded": {ofBatch(context.DeadlineExceeded)},
 
@@ -84,6 +84,17 @@ func ofBatch(err error) sample {
 
 func ofStore(class, cause error) sample {
 	return ofBatch(&backends.Error{Op: "commit", Key: "k", Class: class, Err: cause})
+}
+
+// panickingStep is the sample of a panic that comes before any write.
+func panickingStep(t *testing.T) error {
+	self := func(input string) string { return input }
+	write := outbox.New(self, func(int, string) (int, int, error) { panic("boom") }, outbox.Config{})
+
+	lanes := ferry.PerKey(ferry.Config{}, func(string) string { return "k" }, write.Provide(outbox.InMemory[int]()).Call)
+	defer lanes.Close(t.Context())
+
+	return assert.Err(lanes.Submit(t.Context(), "input"))
 }
 
 // ofDatabase is the sample of an error of a database's module, which this module cannot import. Its declaration says
