@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/mongodb
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270103023250-7b938685e2d0
+	github.com/goferry/goferry v0.0.0-20270103053609-2a8d8ff8b94d
 	go.mongodb.org/mongo-driver/v2 v2.11.0
 	golang.org/x/sync v0.25.0
 )

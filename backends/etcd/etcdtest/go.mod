@@ -13,8 +13,8 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20270103023250-7b938685e2d0
-	github.com/goferry/goferry/backends/etcd v0.0.0-20270102192405-06892681009e
+	github.com/goferry/goferry v0.0.0-20270103053609-2a8d8ff8b94d
+	github.com/goferry/goferry/backends/etcd v0.0.0-20270103053609-2a8d8ff8b94d
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
 )
