@@ -23,6 +23,7 @@ var releases = []string{
 	"33ba6ee43cd4e9f947c7107af28ca88b1fa0aa8b",
 	"655cd33ec0370924810290ddb94fce01af9ae742",
 	"94c99d169efd6f295b4a10fd2b37e8f5964c4498",
+	"84e683668c92a5a0cfb90767980a9c023afa36f9",
 }
 
 // redefined has the directories whose examples in 0.1 use a name that 0.2 defines differently. No code can satisfy
