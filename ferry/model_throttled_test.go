@@ -67,7 +67,8 @@ func (m *model) served(c *modelCall, first bool) {
 		}
 
 		until := m.now.Add(min(c.requests.refusedAt.Sub(w.lastServed), time.Second))
-		if c.requests.refused && w.startRefused && until.After(w.heldUntil) {
+		refusedACommit := !w.lastThrottle.Before(w.lastServed)
+		if c.requests.refused && w.startRefused && refusedACommit && until.After(w.heldUntil) {
 			w.heldUntil = until
 		}
 

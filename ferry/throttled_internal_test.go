@@ -51,6 +51,7 @@ func TestL195AGapHoldsTheWindow(t *testing.T) {
 		gap, lastPause time.Duration
 		afterRead      bool // The call's first request was served.
 		servesOthers   bool // Another call is served during the last pause.
+		ofAView        bool // The read is resent and served at once, and only the view's request meets the gap.
 		want           time.Duration
 	}{
 		"for as long again":              {gap: gap, want: gap},
@@ -59,6 +60,7 @@ func TestL195AGapHoldsTheWindow(t *testing.T) {
 		"not for a Retry-After alone":    {lastPause: time.Second},
 		"not under a limit on writes":    {gap: gap, afterRead: true},
 		"not if the store serves others": {gap: gap, lastPause: gap, servesOthers: true},
+		"not if only a view is refused":  {gap: gap, ofAView: true},
 	}
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -71,6 +73,12 @@ func TestL195AGapHoldsTheWindow(t *testing.T) {
 			call := f.inFlight.head.value.context
 			if tt.afterRead {
 				call.Served(true)
+			}
+			if tt.ofAView {
+				call.Throttled(callctx.Throttle{First: true})
+				time.Sleep(time.Millisecond)
+				call.Served(false)
+				call.BeginProjection()
 			}
 			call.Throttled(callctx.Throttle{First: true})
 			time.Sleep(tt.gap)
