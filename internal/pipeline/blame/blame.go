@@ -49,3 +49,12 @@ func AsksForSplit(err error) bool {
 	_, ok := errors.AsType[*SplitError](err)
 	return ok
 }
+
+// OfOwnBatch is an error whose method Divisible speaks only of the batch of the ferry that has made it. It says nothing of
+// the batch of a fold whose write has called that ferry.
+type OfOwnBatch interface{ ofOwnBatch() }
+
+// OwnBatch is embedded to implement [OfOwnBatch].
+type OwnBatch struct{}
+
+func (OwnBatch) ofOwnBatch() {}
