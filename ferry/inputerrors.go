@@ -96,9 +96,13 @@ func (b *batch[K, I, O]) matchInputErrors() {
 
 	answers := make([]error, len(errs))
 	for i, err := range errs {
-		if err != nil {
-			answers[i] = &Error{Key: b.key, Sent: true, Unknown: !failure.IsNotWritten(err), Err: err}
+		if err == nil {
+			continue
 		}
+		if isTimeout(err) { // Other errors may be from long before the deadline.
+			err = b.context.withSettings(err)
+		}
+		answers[i] = &Error{Key: b.key, Sent: true, Unknown: !failure.IsNotWritten(err), Err: err}
 	}
 	b.inputErrs = answers
 }

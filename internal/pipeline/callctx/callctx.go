@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"time"
 )
 
 // Jitter returns a random number in [0, 1). Package servicesim replaces it, to seed its own histories.
@@ -22,6 +23,8 @@ type CallProgress interface {
 	ReadRecovered()
 	// Retrying reports that an attempt has failed with err, and is going to be repeated.
 	Retrying(err error)
+	// CommitTimedOut reports that the commit has failed, because it had to end reserve before the call's deadline.
+	CommitTimedOut(deadline time.Time, reserve time.Duration)
 	// BeginProjection reports that the call's requests are those of a view, until EndProjection. The pairs may be nested.
 	BeginProjection()
 	EndProjection()
