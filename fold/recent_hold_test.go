@@ -3,6 +3,7 @@ package fold_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -10,7 +11,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
@@ -293,4 +296,32 @@ func TestAnIDThatPanicsBlamesItsInput(t *testing.T) {
 	culprit, divisible := failure.Divide(err)
 	assert.Equal(t, divisible, true)
 	assert.Equal(t, culprit, 2)
+}
+
+// The store has room for 120 IDs: for the window, but not for a full batch.
+func TestABatchThatOverfillsItsRecordIsSplit(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		c := &cell[purse]{}
+		f := onCell(paying(100))
+
+		var sizes []int
+		f.Write = func(c *cell[purse], ctx context.Context, key string, read, next purse) (purse, error) {
+			if len(next.Recent.IDs()) > 120 {
+				return read, &backends.Error{Class: backends.ErrRefused, Err: backends.ErrTooLarge}
+			}
+
+			sizes = append(sizes, next.Cents-read.Cents)
+			c.repliesToLose = 1
+			return c.write(ctx, key, read, next)
+		}
+
+		lanes := ferry.PerKey(ferry.Config{}, func(payment) string { return "k" }, f.Provide(c).Call)
+		defer lanes.Close(t.Context())
+		balances, errs := lanes.SubmitAll(t.Context(), cents(1, 256))
+
+		assert.Must(t, errors.Join(errs...))
+		assert.EqualSlices(t, balances, idsOf(cents(1, 256)))
+		assert.Equal(t, c.record.Cents, 256)
+		assert.EqualSlices(t, sizes, []int{64, 64, 64, 64})
+	})
 }
