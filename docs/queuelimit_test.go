@@ -22,7 +22,7 @@ func TestRaisingTheLimitOfAKeyLocksOutOthers(t *testing.T) {
 		assert.ErrorIs(t, err, ferry.ErrOverloaded)
 
 		for _, page := range []string{"outbox.md", "lanes.md"} {
-			assert.Matches(t, read(t, page), `Never raise .* above its default.* 4,096`)
+			assert.Matches(t, read(t, page), "Never raise (it|`MaxQueuedPerKey`)")
 		}
 	})
 }

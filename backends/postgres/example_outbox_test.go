@@ -122,7 +122,7 @@ func exampleOutbox(ctx context.Context, address string) error {
 	removed, err := expireReceipts(ctx, table, now().AddDate(0, 0, 91))
 	fmt.Println("expired:", removed, err)
 
-	closeCtx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	closeCtx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	return wallets.Close(closeCtx)
 }

@@ -35,9 +35,10 @@ func TestTheManualListsRulesToSwitchOff(t *testing.T) {
 		"A missing row is forgotten":  records.HonestMarker,
 	}
 
-	page, err := os.ReadFile("../../docs/testing.md")
+	page, err := os.ReadFile("../README.md")
 	assert.Must(t, err)
 	_, table, _ := strings.Cut(string(page), "| `NAME` |\n")
+	table, _, _ = strings.Cut(table, "\n\n")
 	rows := regexp.MustCompile("(?m)^\\| .* \\| (.*) \\| `(.*)` \\|$").FindAllStringSubmatch(table, -1)
 	assert.Equal(t, len(rows), len(laws))
 
