@@ -86,10 +86,13 @@ func (c *call[R, E, K, I, ID, S, O]) newHolder() holder {
 	return holder{batch: batch, offsets: offsets}
 }
 
-// putHolds is called before each Step, because the one before may have replaced a Recent, as when it sets up a new record.
-func putHolds[S any](h holder, record *S) {
+// putHolds is called before the Step of each input, whose index it takes. An earlier Step may have replaced a Recent, as when
+// it sets up a new record. The new one then counts every earlier input as added.
+func putHolds[S any](h holder, record *S, index int) {
 	for _, offset := range h.offsets {
-		holdAt(record, offset).batch = h.batch
+		if at := holdAt(record, offset); at.batch != h.batch {
+			*at = hold{batch: h.batch, added: index}
+		}
 	}
 }
 

@@ -250,7 +250,7 @@ func TestUnusualStepsHoldTheirBatch(t *testing.T) {
 			if p.Cents == 0 {
 				p = purse{}
 			}
-			return paying(100)(p, in)
+			return paying(100)(p, payment{id: -in.id, cents: in.cents})
 		},
 		"it adds two IDs for an input": func(p purse, in payment) (purse, int, bool) {
 			next, balance, changed := paying(100)(p, payment{id: 1000 + in.id, cents: in.cents})
