@@ -78,6 +78,11 @@ func TestPooler(t *testing.T) {
 					scalesOut(t, schema[*receiptStore]{of: storeOf, config: newSchema(t), server: pooler, set: set})
 				})
 			})
+			t.Run("reset", func(t *testing.T) {
+				onEachStore(t, func(t *testing.T, storeOf receiptsOf) {
+					forgetsResetRecord(t, open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t)), storeOf)
+				})
+			})
 			t.Run("typed tables", func(t *testing.T) {
 				t.Parallel()
 				tablesShareAPool(t, pooler.ConnString("postgres")+" pool_max_conns=4", set)
