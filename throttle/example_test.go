@@ -59,7 +59,11 @@ func sendOnce(ctx context.Context, method, url, body string) (status int, err er
 func retryAfter(header http.Header) time.Duration {
 	value := header.Get("Retry-After")
 	if date, err := http.ParseTime(value); err == nil {
-		return max(time.Until(date), 0)
+		now, err := http.ParseTime(header.Get("Date")) // The server's clock may differ from ours.
+		if err != nil {
+			now = time.Now()
+		}
+		return max(date.Sub(now), 0)
 	}
 
 	seconds, _ := strconv.ParseUint(value, 10, 32) // With more bits, the duration could overflow.

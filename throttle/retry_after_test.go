@@ -28,3 +28,15 @@ func TestTheExampleReadsEveryFormOfRetryAfter(t *testing.T) {
 		}
 	})
 }
+
+func TestTheExampleReadsADateByTheServersClock(t *testing.T) {
+	t.Parallel()
+	for _, skew := range []time.Duration{-time.Hour, 0, time.Hour} {
+		now := time.Now().Add(skew).UTC()
+		header := http.Header{"Date": {now.Format(http.TimeFormat)}, "Retry-After": {now.Add(3 * time.Second).Format(http.TimeFormat)}}
+
+		if got := retryAfter(header); got != 3*time.Second {
+			t.Errorf("the server is %v ahead: got %v, want 3s", skew, got)
+		}
+	}
+}

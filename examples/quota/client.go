@@ -53,7 +53,11 @@ func tooManyRequests(header http.Header) error {
 func retryAfter(header http.Header) time.Duration {
 	value := header.Get("Retry-After")
 	if date, err := http.ParseTime(value); err == nil {
-		return max(time.Until(date), 0)
+		now, err := http.ParseTime(header.Get("Date")) // The server's clock may differ from ours.
+		if err != nil {
+			now = time.Now()
+		}
+		return max(date.Sub(now), 0)
 	}
 
 	seconds, _ := strconv.ParseUint(value, 10, 32) // With more bits, the duration could overflow.

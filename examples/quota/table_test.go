@@ -25,21 +25,29 @@ var countVisits = outbox.New(
 	outbox.Config{},
 )
 
+// allowed is how many requests a second the store of withQuota takes.
+const allowed = 60
+
+// withQuota returns a store that answers 429 beyond its quota.
+func withQuota() *server {
+	store := newServer()
+	store.latency = latency
+	allowance := rate.NewLimiter(allowed, allowed)
+	store.refuse = func(w http.ResponseWriter) bool {
+		if allowance.Allow() {
+			return false
+		}
+		w.WriteHeader(http.StatusTooManyRequests)
+		return true
+	}
+	return store
+}
+
 func TestAnOutboxUsesAQuotaThatItDoesNotKnow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const allowed, requestsPerVisit = 60, 5
-
-		store := newServer()
-		store.latency = latency
-		allowance := rate.NewLimiter(allowed, allowed)
-		store.refuse = func(w http.ResponseWriter) bool {
-			if allowance.Allow() {
-				return false
-			}
-			w.WriteHeader(http.StatusTooManyRequests)
-			return true
-		}
+		const requestsPerVisit = 5
+		store := withQuota()
 
 		pages, err := outbox.Open(countVisits, store.table(), func(v visit) string { return v.page }, outbox.Options{})
 		if err != nil {
@@ -110,6 +118,31 @@ func TestAThrottledWriteWaitsForTheDateOfRetryAfter(t *testing.T) {
 			t.Errorf("the write was sent again %v before the date", early)
 		}
 	})
+}
+
+func TestTheDateOfRetryAfterGoesByTheServersClock(t *testing.T) {
+	t.Parallel()
+	for _, skew := range []time.Duration{-time.Hour, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			ready := time.Now().Add(2 * time.Second)
+
+			store := newServer()
+			store.refuse = func(w http.ResponseWriter) bool {
+				if !time.Now().Before(ready) {
+					return false
+				}
+				w.Header().Set("Date", time.Now().Add(skew).UTC().Format(http.TimeFormat))
+				w.Header().Set("Retry-After", ready.Add(skew).UTC().Format(http.TimeFormat))
+				w.WriteHeader(http.StatusTooManyRequests)
+				return true
+			}
+
+			_, err := store.table().Swap(t.Context(), "key", "", []byte("7"), false)
+			if err != nil || store.requests != 2 {
+				t.Errorf("the server is %v ahead: got %v after %d requests, want success after two", skew, err, store.requests)
+			}
+		})
+	}
 }
 
 func TestAWriteIsNotSentAgainBeforeADistantRetryAfter(t *testing.T) {
