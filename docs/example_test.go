@@ -24,6 +24,8 @@ func (d Deposit) Ident() string { return d.ID }
 
 var retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 
+// Account remembers only its last 100 deposits, or its last batch if that is larger. That is too few for a hot key whose
+// clients retry, or which several processes share. Use an outbox or a log for those.
 type Account struct {
 	Cents  int
 	Recent fold.Recent[string, int]

@@ -25,7 +25,10 @@ const (
 )
 
 // demoWindow replaces the window of main.go. A run with -store sqlite:FILE may submit the entries of an earlier run
-// again, long after a client would have retried, and existing files hold this many IDs per account.
+// again, long after a client would have retried, and existing files hold this many IDs per account. With many
+// clients on few accounts, the entries that they send twice can also be older than main.go allows.
+//
+// The demo therefore does not test the window of main.go. fullsize_test.go does.
 const demoWindow = 1000
 
 // demoRetry gives up sooner than the retry of main.go, which would outlast the short outage and leave the sweeper no work.

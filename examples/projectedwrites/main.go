@@ -46,8 +46,12 @@ type Answer struct {
 }
 
 // window is how many of its latest entries an account recognizes as duplicates. Every commit decodes and
-// rewrites them all, so choose the smallest window that covers your clients' retries. If they need many more,
-// use package outbox, which recognizes duplicates of any age.
+// rewrites them all, so keep it small. It may be smaller than a batch, because an account also keeps its last batch.
+//
+// An older duplicate is booked again. So the window must cover what an account receives, from all processes, while
+// a client or the pipeline retries. Do not use this design for an account that is hot, or that several processes
+// share: one batch can turn the window over while another waits for its retry, and no caller gets an error. Use
+// package outbox or a log for such accounts, because those recognize duplicates of any age.
 const window = 100
 
 // Account is the body of a key's record.
