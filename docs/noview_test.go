@@ -14,12 +14,13 @@ func depositWithoutView(r backends.Record[Account], d Deposit) (next backends.Re
 	return r, balance, changed
 }
 
+var commitWithoutView = fold.New[*backends.Error](Deposit.Ident, Store.Read, depositWithoutView, Store.Commit, retry)
+
 func Example_withoutAView() {
 	ctx := context.Background()
 	store := memory.New[string](func(Account) struct{} { return struct{}{} })
 
-	commit := fold.New[*backends.Error](Deposit.Ident, Store.Read, depositWithoutView, Store.Commit, retry)
-	fmt.Println(commit.Provide(store).Call(ctx, "ann", []Deposit{{ID: "a", Cents: 500}}))
+	fmt.Println(commitWithoutView.Provide(store).Call(ctx, "ann", []Deposit{{ID: "a", Cents: 500}}))
 
 	record, err := store.Read(ctx, "ann")
 	fmt.Println(record.Pending(), err)

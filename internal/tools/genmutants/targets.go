@@ -30,6 +30,7 @@ var notShipped = []string{
 	"cmd/ferrysim",
 	"examples",
 	"internal/assert",
+	"internal/fullsize",
 	"internal/isolation",
 	"internal/modules",
 	"internal/ordertest",

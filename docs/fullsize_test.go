@@ -1,0 +1,86 @@
+package docs_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/fullsize"
+	"github.com/goferry/goferry/outbox"
+)
+
+func depositOf(in fullsize.Input) Deposit { return Deposit{in.ID, in.Cents} }
+func accountOf(Deposit) string            { return fullsize.Key }
+func balanceOf(line fullsize.Line) int    { return line.Balance }
+
+// The window is smaller than a batch. There is only one process, because the example warns against sharing a hot key.
+func TestRecordsAtFullSize(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		store := memory.New[string](func(a Account) int { return a.Cents })
+
+		run := fullsize.OneProcess(t)
+		start := func() fullsize.Submit[int] {
+			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, accountOf, fullsize.Remote(run, write).Provide(store).Call)
+			run.CloseAtEnd(lanes.Close)
+
+			return func(ctx context.Context, in fullsize.Input) (int, error) {
+				outcome, err := lanes.Submit(ctx, depositOf(in))
+				return outcome.Result, err
+			}
+		}
+
+		history := fullsize.Play(run, fullsize.Design[int]{Start: start, Answer: balanceOf})
+
+		assert.Equal(t, fullsize.Settled(t, write, Store(store)).Body.Cents, history.Balance())
+
+		view, _, err := store.View(t.Context(), fullsize.Key)
+		assert.Must(t, err)
+		assert.Equal(t, view, history.Balance())
+	})
+}
+
+// This pipeline has the same window.
+func TestWithoutAViewAtFullSize(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		store := memory.New[string](func(Account) struct{} { return struct{}{} })
+
+		run := fullsize.OneProcess(t)
+		start := func() fullsize.Submit[int] {
+			remote := fullsize.RemoteFold(run, commitWithoutView)
+			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, accountOf, remote.Provide(store).Call)
+			run.CloseAtEnd(lanes.Close)
+
+			return func(ctx context.Context, in fullsize.Input) (int, error) { return lanes.Submit(ctx, depositOf(in)) }
+		}
+
+		history := fullsize.Play(run, fullsize.Design[int]{Start: start, Answer: balanceOf})
+
+		record, err := store.Read(t.Context(), fullsize.Key)
+		assert.Must(t, err)
+		assert.Equal(t, record.Body.Cents, history.Balance())
+		assert.Equal(t, record.Pending(), false)
+	})
+}
+
+func TestOutboxByHandAtFullSize(t *testing.T) {
+	fullsize.WantSource(t, "byhand_test.go",
+		"outbox.New(Deposit.Ident, credit, outbox.Config{SharedKeys: true, CacheBytes: 16 << 20})",
+		"ferry.Config{Observer: ferry.LogObserver(slog.Default()), Values: ferry.NoValues}")
+
+	fullsize.AloneAndShared(t, func(_ *testing.T, run *fullsize.Run) {
+		table := outbox.InMemory[Total]()
+		write := fullsize.Remote(run, outbox.New(Deposit.Ident, credit, outbox.Config{SharedKeys: true, CacheBytes: 16 << 20}))
+		total := func(line fullsize.Line) Total { return Total{line.Balance} }
+
+		start := func() func(context.Context, Deposit) (outbox.Outcome[Total], error) {
+			run.Go(outbox.NewSweeper(write, table).Run)
+			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer(), Values: ferry.NoValues}, accountOf, write.Provide(table).Call)
+			run.CloseAtEnd(lanes.Close)
+			return lanes.Submit
+		}
+
+		fullsize.Outbox[Total, Deposit, Total]{Write: write, Table: table, Input: depositOf, Row: total, State: total}.TestWith(run, start)
+	})
+}

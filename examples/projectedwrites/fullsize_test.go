@@ -1,0 +1,44 @@
+package main
+
+import (
+	"context"
+	"path/filepath"
+	"testing"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/sqlite"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/fullsize"
+)
+
+// This is the pipeline of main.go, whose window is smaller than a batch. The tests of the demo have a larger window.
+// There is only one process, and no client resubmits, because main.go warns against both on a hot account.
+func TestSixHundredCallersOnOneAccountAreBookedExactly(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		db, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "ledger"), sqlite.Config{})
+		assert.Must(t, err)
+		t.Cleanup(func() { assert.NoError(t, db.Close()) })
+		store := durable.New[string](db.Kind("accounts"), statement)
+
+		run := fullsize.OneProcess(t)
+		start := func() fullsize.Submit[Receipt] {
+			l := Start(fullsize.Remote(run, write), store, Hooks{Lanes: run.Observer()})
+			run.CloseAtEnd(l.Close)
+
+			return func(ctx context.Context, in fullsize.Input) (Receipt, error) {
+				answer, _, err := l.Book(ctx, Entry{ID: in.ID, Account: fullsize.Key, Cents: int64(in.Cents)})
+				return answer.Receipt, err
+			}
+		}
+		receipt := func(line fullsize.Line) Receipt { return Receipt{Number: line.Number, Cents: int64(line.Cents)} }
+
+		history := fullsize.Play(run, fullsize.Design[Receipt]{Start: start, Answer: receipt})
+
+		want := Statement{Entries: len(history.Lines), Cents: int64(history.Balance())}
+		assert.Equal(t, fullsize.Settled(t, write, Store(store)).Body.Statement, want)
+
+		view, _, err := store.View(t.Context(), fullsize.Key)
+		assert.Must(t, err)
+		assert.Equal(t, view, want)
+	})
+}
