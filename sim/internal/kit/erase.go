@@ -118,13 +118,13 @@ func (s *Subject[R, E, K, I, ID, S, O]) Open(env R) *Store {
 			if s.Fold.ReadFor == nil {
 				return s.Fold.Read(env, ctx, key.(K))
 			}
-			return s.Fold.ReadFor(env, ctx, key.(K), s.firstIDs(key.(K)))
+			return s.readFor(env, ctx, key.(K), firstInputs)
 		},
 		ReadFor: func(ctx context.Context, key any, ns []int) (any, error) {
-			if s.Fold.ReadFor == nil || len(ns) == 0 {
+			if s.Fold.ReadFor == nil {
 				return s.Fold.Read(env, ctx, key.(K))
 			}
-			return s.Fold.ReadFor(env, ctx, key.(K), s.idsOf(key.(K), ns))
+			return s.readFor(env, ctx, key.(K), ns)
 		},
 		Write: func(ctx context.Context, key, read, next any) (any, error) {
 			return s.Fold.Write(env, ctx, key.(K), read.(S), next.(S))
@@ -205,8 +205,7 @@ func (s *Subject[R, E, K, I, ID, S, O]) openRows(env R) *Rows {
 	}
 }
 
-// openCalls sets the functions of store that run the user's pipeline. The environment of that
-// pipeline is a Do, which performs every operation.
+// openCalls sets the functions of store that run the user's pipeline. Each gets a Do, which performs every operation.
 func (s *Subject[R, E, K, I, ID, S, O]) openCalls(env R, store *Store) {
 	project := s.projection(env, store)
 	store.Project = func(do Do, ctx context.Context, key, record any) (map[any]error, error) {
@@ -214,32 +213,25 @@ func (s *Subject[R, E, K, I, ID, S, O]) openCalls(env R, store *Store) {
 		return erasedLeft(left), err
 	}
 	bound := func(do Do, retry schedule.Schedule, step func(S, I) (S, O, bool), guesses bool) projected.Provided[E, K, I, ID, O] {
-		commit := fold.New[E](
-			s.Fold.ID,
-			func(do Do, ctx context.Context, key K) (S, error) {
-				return recordOf[S](store.read(do, ctx, key))
-			},
-			step,
-			func(do Do, ctx context.Context, key K, read, next S) (S, error) {
-				return recordOf[S](store.write(do, ctx, key, read, next))
-			},
-			retry,
-		)
-		if s.Fold.ReadFor != nil {
-			commit = commit.For(func(do Do, ctx context.Context, key K, ids []ID) (S, error) {
-				return recordOf[S](store.readBy(do, ctx, func(ctx context.Context) (any, error) { return s.Fold.ReadFor(env, ctx, key, ids) }))
-			})
-		}
+		commit := s.Fold
+		commit.Step, commit.Retry, commit.Guess = step, retry, nil
 		if guesses {
-			commit.Guess, do = s.guessing(env, do)
+			commit.Guess, do = s.guessing(do)
 		}
-		return projected.New(commit, s.Pending, project).Provide(do)
+
+		// This is no copy of the user's ProjectedWrite, because the calls of all its copies wait for each other, as those
+		// of one process do. Here each call stands for a process. TestEveryFieldOfAProjectedWriteIsConsidered lists the fields.
+		write := projected.ProjectedWrite[R, E, K, I, ID, S, O]{
+			Fold:    performedBy(do, store, commit),
+			Pending: s.Pending,
+			Project: func(_ R, ctx context.Context, key K, record S) (projected.Projection[ID], error) {
+				return project(do, ctx, key, record)
+			},
+		}
+		return write.Provide(env)
 	}
 	call := func(do Do, retry schedule.Schedule, ctx context.Context, key any, ns []int, guesses bool) ([]Answer, error) {
-		inputs := make([]I, len(ns))
-		for i, n := range ns {
-			inputs[i] = s.Input(key.(K), n)
-		}
+		inputs := s.inputs(key.(K), ns)
 		rejected := map[ID]bool{}
 		outcomes, err := bound(do, retry, s.noting(rejected), guesses).Call(ctx, key.(K), inputs)
 		answers := AnswersOf(outcomes)
@@ -266,22 +258,42 @@ func (s *Subject[R, E, K, I, ID, S, O]) openCalls(env R, store *Store) {
 	}
 }
 
-// firstIDs are the identities of more inputs than any check gives to a step by itself.
-func (s *Subject[R, E, K, I, ID, S, O]) firstIDs(key K) []ID {
-	ids := make([]ID, 128)
-	for n := range ids {
-		ids[n] = s.Fold.ID(s.Input(key, n))
+// performedBy returns a copy of commit whose reads and writes are operations that do performs on store.
+func performedBy[R any, E error, K comparable, I any, ID comparable, S, O any](
+	do Do, store *Store, commit fold.FoldWrite[R, E, K, I, ID, S, O],
+) fold.FoldWrite[R, E, K, I, ID, S, O] {
+	commit.Read = func(_ R, ctx context.Context, key K) (S, error) {
+		return recordOf[S](store.read(do, ctx, key))
 	}
-	return ids
+	commit.Write = func(_ R, ctx context.Context, key K, read, next S) (S, error) {
+		return recordOf[S](store.write(do, ctx, key, read, next))
+	}
+
+	readFor := commit.ReadFor
+	if readFor != nil {
+		commit.ReadFor = func(env R, ctx context.Context, key K, ids []ID) (S, error) {
+			return recordOf[S](store.readBy(do, ctx, func(ctx context.Context) (any, error) { return readFor(env, ctx, key, ids) }))
+		}
+	}
+	return commit
 }
 
-// idsOf returns the IDs of the inputs with these numbers.
-func (s *Subject[R, E, K, I, ID, S, O]) idsOf(key K, ns []int) []ID {
-	ids := make([]ID, len(ns))
+// firstInputs are the numbers of more inputs than any check gives to a step by itself.
+var firstInputs = numbers(0, 128)
+
+// readFor reads the record of key as a call with these inputs does.
+func (s *Subject[R, E, K, I, ID, S, O]) readFor(env R, ctx context.Context, key K, ns []int) (record S, err error) {
+	err = s.Fold.ReadAgain(env, ctx, key, s.inputs(key, ns), &record)
+	return record, err
+}
+
+// inputs returns the inputs with these numbers.
+func (s *Subject[R, E, K, I, ID, S, O]) inputs(key K, ns []int) []I {
+	inputs := make([]I, len(ns))
 	for i, n := range ns {
-		ids[i] = s.Fold.ID(s.Input(key, n))
+		inputs[i] = s.Input(key, n)
 	}
-	return ids
+	return inputs
 }
 
 // noting is the user's step, which notes what it last made of an input: an input may be rejected on

@@ -23,10 +23,10 @@ func (s *Store) withoutGuesses() *Store {
 }
 
 // guessing returns the user's Guess for one call, and the Do of that call, which sets [Op].Unread.
-func (s *Subject[R, E, K, I, ID, S, O]) guessing(env R, do Do) (func(Do, K, []I) (S, bool), Do) {
+func (s *Subject[R, E, K, I, ID, S, O]) guessing(do Do) (func(R, K, []I) (S, bool), Do) {
 	var unread []any
 
-	guess := func(_ Do, key K, inputs []I) (S, bool) {
+	guess := func(env R, key K, inputs []I) (S, bool) {
 		for _, input := range inputs {
 			unread = append(unread, s.Fold.ID(input))
 		}
