@@ -11,7 +11,7 @@ import (
 // The laws of contents. The user's Invariant says that one of them is broken, and the last write says which.
 var (
 	Marked = Law{"a commit that changes what the view should show leaves the record pending",
-		"Set the marker for every kind of input that affects the view, also for one that removes or replaces something. Never clear it in the step, because an earlier input may still wait. If the view is right, look at the step, the codec and Kit.Invariant."}
+		"Set the marker in the step, for every kind of input that affects the view, also for one that removes or replaces something. Never clear it in the step, because an earlier input may still wait. If the view is right, look at the step, the codec and Kit.Invariant."}
 	Contents = Law{"a projection leaves the view with the contents of its record",
 		"Make the view from the record alone. One projection may cover several inputs, may follow one that was interrupted, and must also remove and replace. A put may get several rows. If the view is right, look at the step, the codec and Kit.Invariant."}
 	Finished = Law{"a finished view stays as it is",

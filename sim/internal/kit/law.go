@@ -18,7 +18,7 @@ var (
 	NewFence = Law{"every write gives a new fence",
 		"Give the record a new fence also when its marker is cleared, or compare the marker as well as the fence, because the stored record is no longer the one that was read."}
 	Marker = Law{"a commit never moves the marker backwards",
-		"A record must be pending after a commit. With ForRows, it need not be if the view has all of its rows. Do not write back the marker that was read, because a projection may have changed it since: keep the stored marker, or let the commit compare the marker as well as the fence."}
+		"A record must be pending after a commit, so set the marker in the step, for every input that it accepts. With ForRows, it need not be if the view has all of its rows. Do not write back the marker that was read, because a projection may have changed it since: keep the stored marker, or let the commit compare the marker as well as the fence."}
 	Definite = Law{"a definite refusal wrote nothing",
 		"If the NotWritten method of an error returns true, nothing may have been written, and nothing may be written later. If the store cannot know (the context ended, a reply was lost, a driver sent the write twice), NotWritten must return false, or not exist. If the projection is a projected.Rows, test it with ForRows, which tells its writes apart."}
 	Typed = Law{"a conflict is a typed failure",
