@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/goferry/goferry/backends"
@@ -96,4 +97,17 @@ func (b *bucket) List(ctx context.Context, folder string) (map[string]item, erro
 func (b *bucket) Names(ctx context.Context, folder string) ([]string, error) {
 	items, err := b.List(ctx, folder)
 	return slices.Sorted(maps.Keys(items)), err
+}
+
+// Sizes returns the number of items in each folder that begins with prefix, by the rest of its name.
+func (b *bucket) Sizes(ctx context.Context, prefix string) (map[string]int, error) {
+	sizes := map[string]int{}
+	err := b.request(ctx, func() {
+		for folder, items := range b.folders {
+			if strings.HasPrefix(folder, prefix) {
+				sizes[folder[len(prefix):]] = len(items)
+			}
+		}
+	})
+	return sizes, err
 }

@@ -17,6 +17,8 @@ type check struct {
 
 func checks() []check {
 	view := func(h Has) bool { return h.View }
+	marker := func(h Has) bool { return h.View && !h.Checkpoint }
+	checkpoint := func(h Has) bool { return h.Checkpoint }
 	rows := func(h Has) bool { return h.Rows }
 	deletes := func(h Has) bool { return h.Delete }
 	parks := func(h Has) bool { return h.Park }
@@ -31,8 +33,10 @@ func checks() []check {
 		{Absences, rows, (*script).rowByRow},
 		{PutAnswers, rows, (*script).putAnswers},
 		{Honest, view, (*script).projection},
-		{StaleProjection, view, (*script).staleProjection},
-		{NewFence, view, (*script).newFence},
+		{StaleProjection, marker, (*script).staleProjection},
+		{NewFence, marker, (*script).newFence},
+		{Covered, checkpoint, (*script).earlyProjections},
+		{Forwards, checkpoint, (*script).lateProjections},
 		{Marker, view, (*script).marker},
 		{Listed, view, (*script).index},
 		{Cursor, view, (*script).listings},

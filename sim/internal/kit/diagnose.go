@@ -24,6 +24,7 @@ func (s *session) diagnose(v *Violation) *Violation {
 			return broke(Window, "the step keeps only %d IDs", len(s.state.Log))
 		}
 	}
+	v.Law = s.store.lawFor(v.Law)
 	return v
 }
 
@@ -49,5 +50,5 @@ func (s *session) windowIsFull(record any) (full bool, err error) {
 
 // namesCause reports whether the law is more precise than that of any script.
 func (l Law) namesCause() bool {
-	return l == Untouched || l == Window || l == PutAgain || l == Outbox || l == Dropped
+	return slices.Contains([]Law{Untouched, Window, PutAgain, Outbox, Dropped, Forwards, Covered, KeepsNewer}, l)
 }

@@ -46,9 +46,10 @@ type Subject[R any, E error, K comparable, I any, ID comparable, S, O any] struc
 	// OwnMarks and Checkpoint are those of [Store].
 	OwnMarks   bool
 	Checkpoint func(S) int64
-	// WritesThrough and ProjectsInParts are those of [Store].
+	// WritesThrough, ProjectsInParts and Checkpointed are those of [Store].
 	WritesThrough   bool
 	ProjectsInParts bool
+	Checkpointed    bool
 
 	keys  int // given out
 	known map[K]int
@@ -150,6 +151,7 @@ func (s *Subject[R, E, K, I, ID, S, O]) Open(env R) *Store {
 	}
 	store.WritesThrough = s.WritesThrough
 	store.ProjectsInParts = s.ProjectsInParts
+	store.Checkpointed = s.Checkpointed
 	if s.OwnMarks {
 		store.Checkpoint = func(record any) int64 { return s.Checkpoint(record.(S)) }
 	}

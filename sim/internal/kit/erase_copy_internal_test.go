@@ -5,7 +5,6 @@ import (
 	"errors"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/backends"
@@ -37,7 +36,8 @@ func TestEveryReadForGetsTheRefs(t *testing.T) {
 	assert.EqualSlices(t, asked, []string{"c", "a", "for c", "for a"})
 
 	assert.Value(store.Read(t.Context(), key))
-	assert.Equal(t, strings.Join(asked[127:130], ","), string(rune('a'+127))+",for a,for b")
+	assert.Equal(t, len(asked), 2*len(firstInputs))
+	assert.Equal(t, slices.Index(asked, "for a"), len(firstInputs))
 }
 
 // The proof is in a field that only a copy of the fold has.

@@ -73,8 +73,8 @@ func (c crowd) handover(n int, overlap func(resubmit func(context.Context), proj
 	return found.v
 }
 
-// holdUp runs project when resubmit has consulted its context so many times. It reports whether that has happened.
-func (c crowd) holdUp(calls int, resubmit func(context.Context), project func()) bool {
+// holdUp runs project when slow has consulted its context so many times. It reports whether that has happened.
+func (c crowd) holdUp(calls int, slow func(context.Context), project func()) bool {
 	started, finished := make(chan struct{}), make(chan struct{})
 	start := sync.OnceFunc(func() { close(started) })
 
@@ -93,7 +93,7 @@ func (c crowd) holdUp(calls int, resubmit func(context.Context), project func())
 	}}
 	ctx.remaining.Store(int64(calls))
 
-	resubmit(ctx)
+	slow(ctx)
 	return ctx.expired()
 }
 

@@ -276,6 +276,10 @@ func TestWhatApplies(t *testing.T) {
 			kit.Honest.Name, kit.StaleProjection.Name, kit.NewFence.Name, kit.Marker.Name, kit.Listed.Name, kit.Cursor.Name,
 			"at once: " + kit.Honest.Name, "at once: " + kit.OneLands.Name,
 		}},
+		{kit.Has{View: true, Checkpoint: true}, []string{
+			kit.Honest.Name, kit.Covered.Name, kit.Forwards.Name, kit.Marker.Name, kit.Listed.Name, kit.Cursor.Name,
+			"at once: " + kit.Honest.Name, "at once: " + kit.OneLands.Name, "at once: " + kit.Forwards.Name,
+		}},
 		{kit.Has{Rows: true}, []string{kit.Absences.Name, kit.PutAnswers.Name}},
 		{kit.Has{Delete: true}, []string{kit.NewLife.Name}},
 		{kit.Has{Park: true}, []string{kit.Parked.Name}},

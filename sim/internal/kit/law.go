@@ -14,9 +14,9 @@ var (
 	StaleCommit = Law{"a stale commit is refused",
 		"Write must compare the fence of the record that was read with that of the stored record, and write, in one atomic step (update ... where version = ?). Of two writes that create a record, the second must be refused too."}
 	StaleProjection = Law{"a stale projection is refused",
-		"Project, or Clear, must compare the fence of the record that it is given with that of the stored record, and write, in one atomic step. Otherwise it clears the marker of a newer commit. It must also return the error of a write that was refused."}
+		"Project, or Clear, must compare the fence of the record that it is given with that of the stored record, and write, in one atomic step. Otherwise it clears the marker of a newer commit. It must also return the error of a write that was refused." + checkpointAdvice}
 	NewFence = Law{"every write gives a new fence",
-		"Give the record a new fence also when its marker is cleared, or compare the marker as well as the fence, because the stored record is no longer the one that was read."}
+		"Give the record a new fence also when its marker is cleared, or compare the marker as well as the fence, because the stored record is no longer the one that was read." + checkpointAdvice}
 	Marker = Law{"a commit never moves the marker backwards",
 		"A record must be pending after a commit, so set the marker in the step, for every input that it accepts. With ForRows, it need not be if the view has all of its rows. Do not write back the marker that was read, because a projection may have changed it since: keep the stored marker, or let the commit compare the marker as well as the fence."}
 	Definite = Law{"a definite refusal wrote nothing",
@@ -130,7 +130,7 @@ var (
 	OwnFence = Law{"a commit returns its own fence",
 		"Take the new fence, or token, from the reply of the write, or choose it before the write. A read after the write may return that of another writer, whose inputs are then lost. This applies to the Write of a fold, to Table.Swap and to the commit of outbox.Atomic."}
 	OneLands = Law{"one of many projections lands",
-		"If several goroutines project the same record, exactly one may succeed. Compare the fence and clear the marker in one atomic step."}
+		"If several goroutines project the same record, exactly one may succeed. Compare the fence and clear the marker in one atomic step." + checkpointAdvice}
 	Neighbours = Law{"keys do not disturb one another",
 		"A write must not fail because of another key. If writes share a transaction, each must get an outcome of its own."}
 	Linear = Law{"one order explains what everybody saw",

@@ -51,7 +51,7 @@ func TestStateLaws(t *testing.T) {
 		{"not pending, and a row too few", holds("ab", "a", true), holds("ab", "a", false), "a record that is not pending has a complete view: the record is not pending, but the view is [\"a\"] and the log [\"a\" \"b\"]"},
 	}
 	for _, test := range tests {
-		s := &session{history: &History{}, state: test.after}
+		s := &session{store: &Store{}, history: &History{}, state: test.after}
 		if s.checkState(test.before); textOf(s.broken) != test.want {
 			t.Errorf("%s: got %q, want %q", test.name, textOf(s.broken), test.want)
 		}

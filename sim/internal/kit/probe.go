@@ -97,6 +97,7 @@ func (s *Store) probeProject(ctx context.Context, key, record any) error {
 	want := s.Want(record)
 	pending, err := s.Project(Direct, ctx, key, record)
 
+	law := WriteFails
 	var claimed []any
 	for _, id := range want {
 		if _, isPending := pending[id]; err == nil && !isPending {
@@ -105,10 +106,13 @@ func (s *Store) probeProject(ctx context.Context, key, record any) error {
 	}
 	if now, err := s.Read(context.WithoutCancel(ctx), key); err == nil && !s.Pending(now) {
 		claimed = want
+		if s.Checkpointed {
+			law = Covered
+		}
 	}
 
 	if absent := s.notInView(ctx, key, claimed); len(absent) > 0 {
-		return broke(WriteFails, "Project, or the put that it calls, reported the entries %q as written, which are not in the view", absent)
+		return broke(law, "Project, or the put that it calls, reported the entries %q as written, which are not in the view", absent)
 	}
 	if len(pending) > 0 {
 		return errLeft

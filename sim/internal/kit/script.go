@@ -53,7 +53,7 @@ func (w *writer) commit(read held, ns ...int) held {
 	if err != nil {
 		return read
 	}
-	return held{stored, w.s.state.stamp}
+	return held{stored, w.s.afterCommit(read.at)}
 }
 
 // mayProject reports whether a pipeline would project record. A commit that has nothing to project may
@@ -70,6 +70,9 @@ func (w *writer) project(record held) {
 
 // settle projects without a look at which rows are missing.
 func (w *writer) settle(record held) {
+	if w.store.Checkpointed {
+		w.putRows(record) // No fence refuses the clear, which relies on its caller for the rows.
+	}
 	if w.mayProject(record) {
 		w.settleAnyway(record)
 	}

@@ -100,6 +100,8 @@ func TestScripts(t *testing.T) {
 		Honest:          "w1 read, w1 commit ab, w1 missing ab, w1 put b and 1 before, w1 clear ab, w2 read, w2 read, w2 commit abc, w2 missing abc, w2 put c, w2 clear abc, list",
 		StaleProjection: "w1 read, w1 commit a, w2 read, w2 commit ab, w1 missing a, w1 put a, w1 clear a!, w1 clear a!, w2 read, w2 missing ab, w2 put b, w2 clear ab, list",
 		NewFence:        "w1 read, w1 commit a, w1 missing a, w1 put a, w1 clear a, w2 clear a!, w1 read, w1 commit ab, w2 clear a!, last sweeper read, last sweeper missing ab, last sweeper put b, last sweeper clear ab, list",
+		Covered:         "w1 read, w1 commit a, w1 read, w1 commit ab, w1 read, w1 commit abc, w2 missing a, w2 put a, w2 clear a!, list, w2 missing ab, w2 put b, w2 clear ab!, list, w2 missing abc, w2 put c, w2 clear abc, list, last sweeper read, list",
+		Forwards:        "w1 read, w1 commit a, w1 read, w1 commit ab, w1 read, w1 commit abc, w2 missing abc, w2 put c and 2 before, w2 clear abc, w1 missing abc, w1 clear abc!, w1 missing ab, w1 clear ab!, w1 missing a, w1 clear a!, list, w2 read, w2 commit abcd, w1 missing a, w1 clear a!, list, last sweeper read, last sweeper missing abcd, last sweeper put d, last sweeper clear abcd, list",
 		Marker:          "w1 read, w1 commit a, w1 missing a, w1 put a, w1 clear a, w2 commit ab!, last sweeper read, list",
 		Listed:          "w1 read, w1 commit a, list and 1 before, w1 commit ab, list and 1 before, w1 missing ab, w1 put b and 1 before, w1 clear ab, list and 1 before, w1 read, w1 commit abc, list and 3 before",
 		Ended:           "w1 read, w1 commit a, w1 commit ab, w2 read, w2 put a, w2 read, w2 clear a, last sweeper read, last sweeper missing a, last sweeper clear a, list",

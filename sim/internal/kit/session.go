@@ -58,6 +58,9 @@ func (s *session) perform(ctx context.Context, who string, op Op, event string, 
 	if op.IDsNow != nil && s.modified == "" && !same(op.IDs, op.IDsNow()) {
 		s.modified = fmt.Sprintf("missing changed the entries of its record from %q to %q", op.IDs, op.IDsNow())
 	}
+	if s.mayHaveAdvanced(op, before, err) {
+		s.state.marks++
+	}
 	if op.Kind.writes() {
 		s.look(context.WithoutCancel(ctx))
 	}
@@ -73,6 +76,9 @@ func (s *session) perform(ctx context.Context, who string, op Op, event string, 
 	step := Step{Who: who, Op: string(op.Kind), IDs: op.IDs, Event: event, After: s.state}
 	step.Answer, step.Answered = answerOf(op, err)
 	s.history.Steps = append(s.history.Steps, step)
+	if s.broken == nil && s.store.Checkpointed {
+		s.checkCheckpoint(who, op, before)
+	}
 	if s.broken == nil {
 		s.checkAnswer(ctx, who, op, seen, before, err)
 	}
@@ -196,6 +202,8 @@ func (s *session) checkSuccess(who string, op Op, seen stamp, before State) {
 		switch {
 		case seen.logs != before.logs:
 			s.broke(StaleCommit, "%s committed on a record that had been changed since it was read, and was not refused", who)
+		case s.store.Checkpointed && needsMarker && !pending:
+			s.broke(Covered, "the commit of %s returned a record that is not pending, so the checkpoint is not below its version", who)
 		case !same(after.Log, after.withDropped(op.IDs)):
 			s.broke(ReadBack, "the commit of %s succeeded with the log %q, and a read after it returned %q", who, op.IDs, after.Log)
 		case !same(after.withDropped(answered), after.Log):
@@ -221,9 +229,9 @@ func (s *session) checkSuccess(who string, op Op, seen stamp, before State) {
 		}
 	case Project, Clear:
 		switch {
-		case seen.logs != before.logs && !s.store.OwnMarks:
+		case seen.logs != before.logs && !s.store.OwnMarks && !s.store.Checkpointed:
 			s.broke(StaleProjection, "the %s of %s was for a record that has been changed since, and was not refused", op.Kind, who)
-		case seen.marks != before.marks:
+		case seen.marks != before.marks && !s.store.Checkpointed:
 			s.broke(NewFence, "the %s of %s was for a record whose marker has been cleared since, and was not refused", op.Kind, who)
 		case after.Pending && seen.logs == before.logs:
 			s.broke(ReadBack, "the %s of %s was answered, and the record is still pending", op.Kind, who)
@@ -314,10 +322,20 @@ type handle struct {
 // do performs an operation on the record that the process saw last.
 func (h *handle) do(ctx context.Context, op Op) error {
 	err := h.s.perform(ctx, h.name, op, "", h.seen)
-	if err == nil && (op.Kind == Read || op.Kind == Commit) {
-		h.seen = h.s.state.stamp
+	if err == nil {
+		h.saw(op)
 	}
 	return err
+}
+
+// saw notes that an operation has succeeded, and which state it has shown to the process.
+func (h *handle) saw(op Op) {
+	switch op.Kind {
+	case Read:
+		h.seen = h.s.state.stamp
+	case Commit:
+		h.seen = h.s.afterCommit(h.seen)
+	}
 }
 
 func contains(all, some []any) bool { return len(without(some, all)) == 0 }

@@ -29,6 +29,7 @@ func Stress(t T, has Has, effort Effort) {
 		{AddUp, crowd.increments},
 		{Honest, crowd.readers},
 		{OneLands, crowd.projections},
+		{Forwards, crowd.overtakenProjections},
 		{Neighbours, crowd.neighbours},
 		{Definite, crowd.cancelled},
 		{Linear, crowd.linear},
@@ -37,6 +38,9 @@ func Stress(t T, has Has, effort Effort) {
 			continue
 		}
 		if part.law == Handover && !(has.View && has.ReadFor) {
+			continue
+		}
+		if part.law == Forwards && !has.Checkpoint {
 			continue
 		}
 		t.Run("at once: "+part.law.Name, func(t T, store *Store) {
@@ -149,7 +153,7 @@ func (c crowd) watch(ctx context.Context, found *first) {
 		now = slices.Concat(now, c.store.dropped(c.key, record, among(log, shown)))
 		switch {
 		case !c.store.Pending(record) && !contains(shown, want):
-			found.broke(Honest, "a reader read a record with %d entries that was not pending, and after it a view with only %d of them", len(want), len(want)-len(without(want, shown)))
+			found.broke(c.store.lawFor(Honest), "a reader read a record with %d entries that was not pending, and after it a view with only %d of them", len(want), len(want)-len(without(want, shown)))
 			return
 		case len(now) < len(log) || len(shown) < view:
 			found.broke(Backwards, "a reader read %d entries in the log and %d in the view, and after that only %d and %d", len(log), view, len(now), len(shown))
@@ -252,7 +256,10 @@ func (c crowd) projectTogether() *Violation {
 			return broke(Typed, "a projection that came second returned a %T, which is not the failure type: %s", err, firstLine(err))
 		}
 	}
-	if landed != 1 {
+	switch {
+	case c.store.Checkpointed && landed == 0:
+		return broke(Accepted, "of %d projections of the same record none succeeded", many)
+	case !c.store.Checkpointed && landed != 1:
 		return broke(OneLands, "of %d projections of the same record %d succeeded", many, landed)
 	}
 	return c.complete(3)

@@ -294,8 +294,8 @@ func (w *world) serve(p *proc, f fault) {
 	switch f {
 	case none, lose:
 		p.answer = w.perform(p.ctx, p.name, p.op, f.String(), p.seen)
-		if p.answer == nil && f == none && (p.op.Kind == Read || p.op.Kind == Commit) {
-			p.seen = w.state.stamp
+		if p.answer == nil && f == none {
+			p.saw(p.op)
 		}
 	case late, crash:
 		w.network = append(w.network, letter{p.name, p.op, context.WithoutCancel(p.ctx), p.seen})
