@@ -24,20 +24,26 @@ type journal struct {
 	Version    int      // The number of commits, which is also the fence.
 	Checkpoint int      // The number of commits that the view had when the record was read.
 	Waiting    []string // The names in the commits after the checkpoint.
-	Found      []string // The names of the batch that are in earlier commits.
+
+	Earlier int            // The number of names in the commits up to the checkpoint.
+	Found   map[string]int // The positions of those that the batch has too.
 }
 
 func (j journal) pending() bool { return j.Version > j.Checkpoint }
 
 func (j journal) rows() iter.Seq2[string, string] { return sim.EachName(j.Waiting) }
 
-// addToJournal is the step. Its result is the number of names that wait for the view.
+// addToJournal is the step. Its result is the name's position among all names of the key.
 func addToJournal(j journal, name string) (journal, int, bool) {
-	if slices.Contains(j.Found, name) || slices.Contains(j.Waiting, name) {
-		return j, len(j.Waiting), false
+	if position, found := j.Found[name]; found {
+		return j, position, false
 	}
+	if i := slices.Index(j.Waiting, name); i >= 0 {
+		return j, j.Earlier + i, false
+	}
+
 	j.Waiting = append(slices.Clip(j.Waiting), name)
-	return j, len(j.Waiting), true
+	return j, j.Earlier + len(j.Waiting) - 1, true
 }
 
 func readJournal(b *bucket, ctx context.Context, key string) (journal, error) {
@@ -55,14 +61,18 @@ func readJournalFor(b *bucket, ctx context.Context, key string, ids []string) (j
 		return journal{}, err
 	}
 
-	j := journal{Version: len(commits), Checkpoint: checkpoint}
+	j := journal{Version: len(commits), Checkpoint: checkpoint, Found: map[string]int{}}
 	for i, names := range commits {
+		if i >= checkpoint {
+			j.Waiting = append(j.Waiting, names...)
+			continue
+		}
+
 		for _, name := range names {
-			if i >= checkpoint {
-				j.Waiting = append(j.Waiting, name)
-			} else if slices.Contains(ids, name) {
-				j.Found = append(j.Found, name)
+			if slices.Contains(ids, name) {
+				j.Found[name] = j.Earlier
 			}
+			j.Earlier++
 		}
 	}
 	return j, nil
