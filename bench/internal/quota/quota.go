@@ -74,7 +74,7 @@ func newSession(workloads []workload, newRound func(w workload, contender string
 		if config.Quick {
 			r.Lasts = quicklyLasts
 		}
-		return r.runInChild(ctx)
+		return runner.InChild(ctx, r)
 	}
 	return suite.Session{Round: measure, Close: func() error { return nil }}
 }
