@@ -50,6 +50,8 @@ var scenes = []scene{
 	{"Listings that scan", percentFailed, "`SweepEvery` of an hour", scanningListings},
 	{"One write a second per object", percentFailed, "", limitPerObject},
 	{"The same with throttled reads", percentFailed, "", limitPerObjectAndReads},
+	{"A small quota for the view", percentFailed, "", quotaForView},
+	{"The same with other throttles", percentFailed, "", quotaForViewAndOtherThrottles},
 	{"A repair beside throttled rows", seconds, "`Isolate`", repairBesideThrottledRows},
 	{"A job that is always refused", seconds, "A deadline of a minute", refusedJob},
 }

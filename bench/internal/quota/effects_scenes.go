@@ -186,6 +186,42 @@ func (s *stage) underLimitPerObject(refusesRead func() bool) time.Duration {
 	return s.Lasts
 }
 
+// separateView is a table that inserts its rows through another client.
+type separateView struct {
+	*client
+	view *client
+}
+
+func (t separateView) Insert(ctx context.Context, key string, entries []entry) []error {
+	return t.view.Insert(ctx, key, entries)
+}
+
+func quotaForView(s *stage) time.Duration {
+	return s.underQuotaForView(func() bool { return false })
+}
+
+func quotaForViewAndOtherThrottles(s *stage) time.Duration {
+	random := rand.New(rand.NewPCG(s.Seed, 1))
+	return s.underQuotaForView(func() bool { return random.IntN(50) == 0 })
+}
+
+// underQuotaForView allows ten rows a second, which each take a request, while 20 keys get 20 inputs a second in all.
+func (s *stage) underQuotaForView(refusesOther func() bool) time.Duration {
+	rows := tokenBucket(10, 10)
+	s.store.gate = func(r request) error {
+		if r.kind == "insert" {
+			return rows(r)
+		}
+		return throttleIf(refusesOther())
+	}
+
+	table := separateView{client: s.connect(), view: s.connect()}
+	table.view.rowRequests = perRow
+
+	s.arrive(clients{tenant: quietTenant, keys: 20, perSecond: 20}, &s.results, s.open(table, outbox.Options{}))
+	return s.Lasts
+}
+
 // repairBesideThrottledRows always throttles the rows of 300 keys. After five minutes, the row of another key fails
 // during its call. The figure is the time until the sweeper has written it.
 func repairBesideThrottledRows(s *stage) time.Duration {
