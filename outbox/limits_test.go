@@ -12,24 +12,29 @@ import (
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
 )
 
 // These tests show the limits that docs/outbox.md states, and that its advice works.
 
 func TestLimitProcessesStarveOnAHotKey(t *testing.T) {
 	skipScenesIfShort(t)
-	failures := func(processes int, lanes ferry.Config) int {
-		got := scene{processes: processes, rate: 400, seconds: 20, lanes: lanes}.play(t)
+	failures := func(processes int, lanes ferry.Config, retry schedule.Schedule) int {
+		got := scene{processes: processes, rate: 400, seconds: 20, lanes: lanes, retry: retry}.play(t)
 		return got.count(answer.failed)
 	}
 
-	if failures(2, ferry.Config{}) == 0 || failures(2, ferry.Config{MaxBatch: 100}) == 0 {
+	var byDefault schedule.Schedule
+	if failures(2, ferry.Config{}, byDefault) == 0 || failures(2, ferry.Config{MaxBatch: 100}, byDefault) == 0 {
 		t.Error("no input has failed, so the manual is out of date")
 	}
 
-	assert.Equal(t, failures(1, ferry.Config{}), 0)
+	assert.Equal(t, failures(1, ferry.Config{}, byDefault), 0)
+
+	const attempt = 5 * roundTrip
+	advised := schedule.Spaced(attempt).JitteredBetween(0, 1).And(schedule.Recurs(30))
 	for _, processes := range []int{2, 4, 8} {
-		assert.Equal(t, failures(processes, ferry.Config{Linger: time.Duration(10*processes) * roundTrip}), 0)
+		assert.Equal(t, failures(processes, ferry.Config{Linger: time.Duration(processes) * attempt}, advised), 0)
 	}
 }
 

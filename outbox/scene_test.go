@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
 )
 
 const (
@@ -29,6 +30,7 @@ type scene struct {
 	seed                     uint64
 	processes, rate, seconds int
 	lanes                    ferry.Config
+	retry                    schedule.Schedule
 
 	topic  bool // A row takes 20 ms, and there is a window. Otherwise eight rows take a round trip.
 	outage bool // No row is written from the 5th to the 15th second.
@@ -146,7 +148,7 @@ func (s scene) play(t *testing.T) (r report) {
 		table := newTable()
 		table.latency, table.rowFault = roundTrip, s.rowFault(&written)
 
-		l := newLedger(t, slowRows{table, roundTrip / 8}, outbox.Config{})
+		l := newLedger(t, slowRows{table, roundTrip / 8}, outbox.Config{Retry: s.retry})
 		if s.topic {
 			l = newLedger(t, slowRows{table, 20 * time.Millisecond}, outbox.Config{Window: 10})
 		}

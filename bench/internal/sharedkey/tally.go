@@ -1,0 +1,60 @@
+package sharedkey
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goferry/goferry/bench/internal/load"
+)
+
+// The names of the figures in a sample.
+const (
+	allCalls    = "calls"
+	longestWait = "longest ms"
+)
+
+// tally has what the callers got.
+type tally struct {
+	deadline time.Duration
+
+	// mu guards all fields below while callers run.
+	mu      sync.Mutex
+	answers map[string]int  // The rows of the accepted inputs, by ID.
+	waits   []time.Duration // Of all calls.
+}
+
+func newTally(deadline time.Duration) *tally {
+	return &tally{deadline: deadline, answers: map[string]int{}}
+}
+
+// submit makes one call.
+func (t *tally) submit(via process, id string) {
+	ctx, cancel := context.WithTimeout(context.Background(), t.deadline)
+	defer cancel()
+	began := time.Now()
+	row, err := via.submit(ctx, id)
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	t.waits = append(t.waits, time.Since(began))
+	if err == nil {
+		t.answers[id] = row
+	}
+}
+
+// sample returns the figures, once all callers have returned. Its Errors are the failed calls.
+func (t *tally) sample(took time.Duration) load.Sample {
+	slices.Sort(t.waits)
+	calls := len(t.waits)
+
+	return load.Sample{
+		PerSecond: float64(len(t.answers)) / took.Seconds(),
+		P50:       t.waits[calls/2],
+		P99:       t.waits[calls*99/100],
+		Errors:    calls - len(t.answers),
+		Counts:    map[string]float64{allCalls: float64(calls), longestWait: 1000 * t.waits[calls-1].Seconds()},
+	}
+}
