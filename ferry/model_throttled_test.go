@@ -24,8 +24,8 @@ type modelWindow struct {
 	nextReview   time.Time
 	served       bool
 
-	lastServed, heldUntil time.Time
-	startRefused          bool
+	lastServed, heldUntil, sharedUntil time.Time
+	startRefused                       bool
 }
 
 // modelRequests is what a call has reported through package throttle.
@@ -67,8 +67,8 @@ func (m *model) served(c *modelCall, first bool) {
 		}
 
 		until := m.now.Add(min(c.requests.refusedAt.Sub(w.lastServed), time.Second))
-		refusedACommit := !w.lastThrottle.Before(w.lastServed)
-		if c.requests.refused && w.startRefused && refusedACommit && until.After(w.heldUntil) {
+		concernsCommits := !w.lastThrottle.Before(w.lastServed) || m.now.Before(w.sharedUntil)
+		if c.requests.refused && w.startRefused && concernsCommits && until.After(w.heldUntil) {
 			w.heldUntil = until
 		}
 
@@ -98,6 +98,9 @@ func (m *model) throttled(c *modelCall, throttle callctx.Throttle) (resend bool)
 		}
 		m.window.lastThrottle = m.now
 		m.window.startRefused = m.window.startRefused || atStart
+		if c.requests.refused {
+			m.window.sharedUntil = m.now.Add(3 * time.Second)
+		}
 		resend = slices.ContainsFunc(c.parcels, func(p *parcel) bool { return p.want == "" })
 	}
 

@@ -51,7 +51,7 @@ func TestL195AGapHoldsTheWindow(t *testing.T) {
 		gap, lastPause time.Duration
 		afterRead      bool // The call's first request was served.
 		servesOthers   bool // Another call is served during the last pause.
-		ofAView        bool // The read is resent and served at once, and only the view's request meets the gap.
+		readRefusals   int  // If positive, the read is served after so many throttles, and only the view meets the gap.
 		want           time.Duration
 	}{
 		"for as long again":              {gap: gap, want: gap},
@@ -60,7 +60,9 @@ func TestL195AGapHoldsTheWindow(t *testing.T) {
 		"not for a Retry-After alone":    {lastPause: time.Second},
 		"not under a limit on writes":    {gap: gap, afterRead: true},
 		"not if the store serves others": {gap: gap, lastPause: gap, servesOthers: true},
-		"not if only a view is refused":  {gap: gap, ofAView: true},
+		"not if only a view is refused":  {gap: gap, readRefusals: 1},
+		"if it shares the quota":         {gap: gap, readRefusals: 2, want: gap},
+		"not if it did so long ago":      {gap: 2 * time.Second, lastPause: time.Second, readRefusals: 2},
 	}
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -74,8 +76,10 @@ func TestL195AGapHoldsTheWindow(t *testing.T) {
 			if tt.afterRead {
 				call.Served(true)
 			}
-			if tt.ofAView {
-				call.Throttled(callctx.Throttle{First: true})
+			if tt.readRefusals > 0 {
+				for n := range tt.readRefusals {
+					call.Throttled(callctx.Throttle{First: n == 0})
+				}
 				time.Sleep(time.Millisecond)
 				call.Served(false)
 				call.BeginProjection()
