@@ -16,12 +16,12 @@ type settings struct {
 	limits   outbox.Config // The advice leaves these at their defaults.
 }
 
-// recommended is the schedule that the manual gives for most pipelines, and the default of an outbox.
+// recommended is the schedule that the manual gives for fast stores, and the default of an outbox.
 var recommended = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 
 const defaultBatchTimeout = 30 * time.Second
 
-// advise has the formulas of docs/own-store.md, "Several processes on one key".
+// advise has the formulas of docs/own-store.md, "If a write takes seconds".
 func advise(attempt time.Duration, processes int) settings {
 	oneEach := time.Duration(processes) * attempt
 
