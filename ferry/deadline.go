@@ -6,23 +6,25 @@ import (
 )
 
 // A store's error says only that a context has ended, and a caller whose own deadline is far away cannot tell which. So the
-// error of a call that has run out of time names the settings that have limited it.
+// [Error] of a call that has run out of time names the settings that have limited it, and so does the log. The call's own
+// error is not wrapped for that, because programs compare Error.Err, and assert its type.
 
-// deadlineError adds those settings to the text of an error. It leaves the error's class alone.
-type deadlineError struct {
-	error
+// timeLimit has the settings by which a call has run out of time. It is zero if the call has not.
+type timeLimit struct {
 	timeout time.Duration // Config.BatchTimeout
 	reserve time.Duration // What a pipeline has kept of that for its view, or zero.
 }
 
-func (e *deadlineError) Unwrap() error { return e.error }
-
-func (e *deadlineError) Error() string {
-	if e.reserve == 0 {
-		return fmt.Sprintf("%v (the lanes' BatchTimeout of %v has passed)", e.error, e.timeout)
+// explain returns err with the settings added to its text, or err itself if l is zero.
+func (l timeLimit) explain(err error) error {
+	switch {
+	case l.timeout == 0:
+		return err
+	case l.reserve == 0:
+		return fmt.Errorf("%w (the lanes' BatchTimeout of %v has passed)", err, l.timeout)
 	}
-	return fmt.Sprintf("%v (the commit had the lanes' BatchTimeout of %v, less the pipeline's Reserve of %v)",
-		e.error, e.timeout, e.reserve.Round(time.Millisecond))
+	return fmt.Errorf("%w (the commit had the lanes' BatchTimeout of %v, less the pipeline's Reserve of %v)",
+		err, l.timeout, l.reserve.Round(time.Millisecond))
 }
 
 // CommitTimedOut implements [callctx.CallProgress].
@@ -38,16 +40,16 @@ func (c *callContext[K, I, O]) CommitTimedOut(deadline time.Time, reserve time.D
 	c.reserve = reserve
 }
 
-// withSettings returns err, with which the call has just failed, as a [deadlineError] if the call has run out of time.
-// It asks the clock and not err, because a process that is killed at the deadline, for example, reports only a signal.
-func (c *callContext[K, I, O]) withSettings(err error) error {
+// reachedLimit returns the limit that the call has reached by now, if any. It asks the clock and not the call's error, because
+// a process that is killed at the deadline, for example, reports only a signal.
+func (c *callContext[K, I, O]) reachedLimit() timeLimit {
 	c.mu.Lock()
 	reserve := c.reserve
 	c.mu.Unlock()
 
 	deadline, ok := c.Deadline()
 	if !ok || time.Now().Before(deadline.Add(-reserve)) {
-		return err
+		return timeLimit{}
 	}
-	return &deadlineError{error: err, timeout: c.ferry.cfg.BatchTimeout, reserve: reserve}
+	return timeLimit{timeout: c.ferry.cfg.BatchTimeout, reserve: reserve}
 }

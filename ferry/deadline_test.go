@@ -51,7 +51,8 @@ func TestACallThatRunsOutOfTimeNamesBatchTimeout(t *testing.T) {
 			if want == nil {
 				want = tt.err
 			}
-			assert.ErrorIs(t, err, want)
+			failed, _ := errors.AsType[*ferry.Error](err)
+			assert.Equal(t, failed.Err, want)
 			assert.Equal(t, errors.Is(err, context.DeadlineExceeded), errors.Is(want, context.DeadlineExceeded))
 			assert.Equal(t, failure.IsNotWritten(err), tt.notWritten)
 
@@ -79,5 +80,20 @@ func TestACallThatCloseEndsNamesNoSetting(t *testing.T) {
 
 		assert.ErrorIs(t, err, ferry.ErrStillOut)
 		assert.Equal(t, strings.Contains(err.Error(), "BatchTimeout"), false)
+	})
+}
+
+func TestTheLogNamesBatchTimeout(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		var log logged
+		config := ferry.Config{Observer: ferry.LogObserver(log.logger())}
+		lanes := ferry.PerKey(config, keyOf, func(ctx context.Context, _ string, _ []string) ([]string, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+		defer lanes.Close(t.Context())
+
+		assert.ErrorIs(t, assert.Err(lanes.Submit(t.Context(), "a1")), context.DeadlineExceeded)
+		assert.Contains(t, log.String(), "batch failed", "BatchTimeout of 30s")
 	})
 }

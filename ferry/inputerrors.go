@@ -99,10 +99,12 @@ func (b *batch[K, I, O]) matchInputErrors() {
 		if err == nil {
 			continue
 		}
+
+		answer := &Error{Key: b.key, Sent: true, Unknown: !failure.IsNotWritten(err), Err: err}
 		if isTimeout(err) { // Other errors may be from long before the deadline.
-			err = b.context.withSettings(err)
+			answer.limit = b.context.reachedLimit()
 		}
-		answers[i] = &Error{Key: b.key, Sent: true, Unknown: !failure.IsNotWritten(err), Err: err}
+		answers[i] = answer
 	}
 	b.inputErrs = answers
 }

@@ -65,6 +65,8 @@ type Batch struct {
 	// unclassified is, for BatchEnded only, the number of retried attempts whose errors have no class, as those of a
 	// driver. They may have been throttled.
 	unclassified int32
+	// limit is set, for BatchEnded only, if the call has failed after its time had run out.
+	limit timeLimit
 }
 
 // watchesBatches reports whether o needs a [Batch] for every call.
