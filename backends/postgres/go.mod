@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270103053609-2a8d8ff8b94d
+	github.com/goferry/goferry v0.0.0-20270103135730-095add19bdc6
 	github.com/jackc/pgx/v5 v5.13.0
 )
 
