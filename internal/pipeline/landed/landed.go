@@ -1,5 +1,5 @@
 // Package landed lets a pipeline prove to its fold that a write whose outcome was unknown has happened. It adds no name to
-// the API of package fold (ADR 0136).
+// the API of package fold: see projected/DESIGN.md#order-after-a-lost-reply.
 package landed
 
 // Proof returns the IDs of the inputs that next adds to read, in their order, if now shows that the store has gone from read
