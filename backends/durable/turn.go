@@ -11,8 +11,9 @@ import (
 // reports whether the key is contended, which means that processes are taking turns to write it.
 //
 // If a fold (a read-modify-write of package fold) is reading a contended key, readInTurn waits for the fold's turn in
-// the engine's queue of writers, so that no process starves (ADR 0069). It may therefore call the function twice,
-// before and after the wait, and the last result counts. The fold ends the turn through its [callctx.Writer].
+// the engine's queue of writers, so that no process starves (backends/DESIGN.md#writers-take-turns). It may therefore
+// call the function twice, before and after the wait, and the last result counts. The fold ends the turn through its
+// [callctx.Writer].
 func readInTurn(ctx context.Context, engine any, keyText string, read func() (contended bool)) {
 	turnEngine, hasTurns := As[TurnEngine](engine)
 	writer := callctx.WriterOf(ctx) // Nil unless a fold is reading.

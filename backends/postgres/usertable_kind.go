@@ -16,7 +16,8 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// Two stored facts keep a kind of [OpenTable] from being taken for a bundled one (ADR 0132). Later releases must read both.
+// Two stored facts keep a kind of [OpenTable] from being taken for a bundled one (outbox/DESIGN.md#claim-and-tag).
+// Later releases must read both.
 //
 //   - The claim is a record with the empty kind, which no release lists or opens. Its key is the kind, and its body a [claim].
 //   - The tag is one more field in the body of each record of the kind. No release's outbox decodes an unknown field, so

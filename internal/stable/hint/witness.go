@@ -7,7 +7,7 @@ import "sync/atomic"
 //
 // A database that can lose acknowledged writes, as in a failover, must reject the commit with a conflict
 // if the fence is from another history than its own, and call [Witness.Refute]. It does not matter whether
-// the fence is still current. Other databases ignore witnesses. See docs/dev/adr/0101.
+// the fence is still current. Other databases ignore witnesses. See backends/DESIGN.md#witnesses.
 type Witness struct {
 	fence   uint64
 	refuted atomic.Bool
