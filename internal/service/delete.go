@@ -16,7 +16,8 @@ import (
 const Deleted = "goferry: the key was deleted"
 
 // Delete erases the state and the entries of key, and leaves a tombstone: an empty entry that tells the views to remove
-// their rows. It returns nil only once the awaited views have applied the tombstone. See docs/dev/adr/0097.
+// their rows. It returns nil only once the awaited views have applied the tombstone. See
+// internal/service/DESIGN.md#deletion-and-retention.
 //
 // The key's IDs stay and its offsets continue, so no request or message is applied twice. Every step can be
 // repeated, so after an error the caller can call Delete again.

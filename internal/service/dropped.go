@@ -18,7 +18,7 @@ import (
 // does it for the routes on which it is sending commands, because dropping one of those was a mistake: without a
 // checkpoint, nothing delivers its new commands, or keeps retention from trimming them. An idle route stays dropped,
 // so that a deployment which removes it may drop it before the last old process has stopped. So does a route that
-// may have been renamed. See docs/dev/adr/0117.
+// may have been renamed. See internal/service/DESIGN.md#dropped-routes.
 
 const (
 	// restoreInterval is how often a process checks its routes if no commit asks for that. It also limits one check. A

@@ -29,7 +29,7 @@ func (s *Service) checkSendersCanBeRecorded() error {
 }
 
 // openFacts stores what other builds and services must know before this service acts, including the return of each
-// route that was dropped. The views must already be registered. See docs/dev/adr/0117.
+// route that was dropped. The views must already be registered. See internal/service/DESIGN.md#facts-for-other-builds.
 //
 // A fact is written only if it changes, so an ordinary restart just reads them.
 func (s *Service) openFacts(ctx context.Context) error {

@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// This file saves a commit three kinds of work: see docs/dev/adr/0107.
+// This file saves a commit three kinds of work: see internal/service/DESIGN.md#caches-and-hints.
 //
 //   - The read: a batch starts from the head that this process has last committed. A head is a log's state,
 //     length, fence and checkpoints. That is only a guess, and the commit checks its fence and the new IDs.
@@ -144,7 +144,8 @@ func (s *Service) takeState(key string, stored envelope.JSON) (any, error) {
 
 // copyStateForCache returns a copy of next.state, whose JSON must already be in next.State. It returns the zero value
 // if a copy is impossible or not worth its cost. The user's evolve may have kept a reference to the original, and could
-// change it later. So the copy is made before the commit, and shares no memory with the original: see docs/dev/adr/0107.
+// change it later. So the copy is made before the commit, and shares no memory with the original: see
+// internal/service/DESIGN.md#caches-and-hints.
 func (s *Service) copyStateForCache(key string, next stream) heads.State {
 	preserved := next.encoded == "" // If JSON changes the state, only decoding gives the right value.
 	if !preserved || !s.heads.WantsState(key, next.State.State) {

@@ -18,7 +18,7 @@ import (
 // A view judges each entry by its time alone. But the clocks of writers differ, so an entry could have an earlier time
 // than its predecessor, and be skipped in the middle of a log. To prevent that, each key has a floor: the latest start
 // that the key has reached. A writer gives no new entry a time before the floor. The entries that a view skips are then
-// always a prefix of the log. See docs/dev/adr/0117.
+// always a prefix of the log. See internal/service/DESIGN.md#the-start-of-a-view.
 type starts map[string]int64
 
 // startsOf returns the starts that the definition gives to views.

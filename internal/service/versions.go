@@ -11,7 +11,8 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 )
 
-// This file handles keys whose state was stored by a build with another Definition.Version: see docs/dev/adr/0117.
+// This file handles keys whose state was stored by a build with another Definition.Version: see
+// internal/service/DESIGN.md#state-versions.
 //
 // During a rolling upgrade or a rollback, builds with different versions write the same key. A build that finds
 // another version computes its own state, and its next commit stores that. The commit also keeps the state that it

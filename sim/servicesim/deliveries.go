@@ -135,7 +135,7 @@ func (p *pairing) expectSends(rule route.Route, rec record, optional bool) {
 			p.expect(delivery{
 				cause: rec, to: from, id: command.id + envelope.ReplySuffix,
 				order: "reply " + command.order, content: show(events...), due: s.At, reply: true,
-				optional: optional && p.dropped.Load(), // Only the rule knows the reply: see ADR 0117.
+				optional: optional && p.dropped.Load(), // Only the rule knows the reply: see internal/service/DESIGN.md#limits-of-a-drop.
 			})
 		} else if e.Rejection != "" && !isTimer {
 			p.uncompensated = fmt.Sprintf("%s, which %v rejected", command.content, command.to)

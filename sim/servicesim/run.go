@@ -145,7 +145,8 @@ type world struct {
 type intervener interface {
 	// intervene performs a step with that action. p is the step's process.
 	intervene(r *run, s step, p *process)
-	// stranded reports whether ADR 0117 allows an intervention to have lost the routed commands of rec.
+	// stranded reports whether internal/service/DESIGN.md#limits-of-a-drop allows an intervention to have lost the routed
+	// commands of rec.
 	stranded(rec record) bool
 }
 

@@ -92,9 +92,9 @@ func (s *shop) dropUnused(r *run, p *process) {
 	_ = orders.dropUnused(ctx, r.services[1])
 }
 
-// mayDrop observes two limits that ADR 0117 states in bold. The clock that dates a drop must not be behind the route's
-// last command. And if the route returns, its rule runs again for the recent entries of builds without it, which during
-// a renaming have already sent their commands on the other route.
+// mayDrop observes two limits that internal/service/DESIGN.md#limits-of-a-drop states in bold. The clock that dates a
+// drop must not be behind the route's last command. And if the route returns, its rule runs again for the recent
+// entries of builds without it, which during a renaming have already sent their commands on the other route.
 func (s *shop) mayDrop(r *run, route string) bool {
 	ruleWouldRun := func(rec record) bool {
 		return len(rec.Entry.Sends) > 0 && !slices.Contains(rec.Entry.Routes, route) && time.Since(rec.time()) < time.Hour

@@ -1,6 +1,7 @@
 package operator
 
-// A closing process uses the stall to pass a key to another one: see docs/dev/adr/0066. These texts are stored.
+// A closing process uses the stall to pass a key to another one: see internal/service/DESIGN.md#ownership. These texts
+// are stored.
 const (
 	// Offered is the stall of a key that any process may deliver at once.
 	Offered = "(no failure) a closing process offers the key to the others"

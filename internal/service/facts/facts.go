@@ -6,7 +6,7 @@
 //   - Some build removes finished keys. Delete must then write a tombstone even for a key without a log.
 //
 // Each fact is stored as the state of a log of its own, in the namespace that also has the Since times of the service's
-// views. The keys and values are part of the stored format: see docs/dev/adr/0117.
+// views. The keys and values are part of the stored format: see docs/dev/formats.md#facts-for-other-builds.
 //
 // No function retries. A conflict or a transient error of the store is returned to the caller.
 package facts

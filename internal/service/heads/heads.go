@@ -2,7 +2,7 @@
 // need not begin with a read. A head is a log's state, length, fence and checkpoints, without its entries.
 //
 // A cached head may be stale. It must only lead to a commit, which checks the fence and the IDs, and never directly
-// to a result: see fold.FoldWrite.Guess and docs/dev/adr/0107.
+// to a result: see fold.FoldWrite.Guess and internal/service/DESIGN.md#caches-and-hints.
 package heads
 
 import (

@@ -13,7 +13,7 @@ const (
 )
 
 // State is a decoded copy of the state of a head, which saves the next commit its decoding. Nothing else refers to
-// its memory: see docs/dev/adr/0107.
+// its memory: see internal/service/DESIGN.md#caches-and-hints.
 type State struct {
 	Value any
 	Bytes int // an estimate of the memory of Value

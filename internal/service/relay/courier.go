@@ -36,8 +36,8 @@ var errSilent = errors.New("the receiving key has not answered an earlier messag
 
 // Courier delivers the letters (see [Letter]) of one view: messages, the commands of a route, or timers. The checkpoint
 // of a sending key stops at its first undelivered letter. A [detour] then delivers the later letters that need not wait
-// for that one, because they have another Letter.Queue: see docs/dev/adr/0066. Any process may repeat any delivery, because
-// the destination removes duplicates.
+// for that one, because they have another Letter.Queue: see internal/service/DESIGN.md#messages-and-detours. Any
+// process may repeat any delivery, because the destination removes duplicates.
 type Courier struct {
 	store envelope.Store
 	mail  Mail

@@ -11,7 +11,7 @@ import (
 // A delivery that has waited in the sweeper's queue needs more store calls than a prompt one: it rewrites the
 // checkpoint first, and may have to read the log and its entries. If it held a concurrency slot during those calls, a
 // view would slow down just when it is behind. So the sweeper starts such a delivery early, without a slot, and the
-// delivery takes a slot only for the handler. See docs/dev/adr/0109.
+// delivery takes a slot only for the handler. See internal/service/DESIGN.md#deliveries-under-overload.
 
 // maxReadAhead is the most undelivered entries that a delivery reads before it has a concurrency slot. Reading more
 // ahead would take much memory. It would also gain little, because the cost of one read is then spread over many

@@ -10,7 +10,7 @@ import (
 )
 
 // LeaseTime is how long a delivery may rely on a checkpoint that it has read. Retention waits for
-// longer before it forgets an ID that the checkpoint has passed: see docs/dev/adr/0097.
+// longer before it forgets an ID that the checkpoint has passed: see internal/service/DESIGN.md#horizon.
 const LeaseTime = 5 * time.Minute
 
 // ErrExpired is the error for a letter whose [Lease] has expired, and whose ID its destination does not have. The

@@ -16,7 +16,7 @@ import (
 //
 // So a closing owner offers such a key between two deliveries, by writing [operator.Offered] to its checkpoint. A process
 // that sees this takes the key at once. If none does, the owner continues, because the writers may lack the view, or
-// may have stopped and rely on it. See docs/dev/adr/0066.
+// may have stopped and rely on it. See internal/service/DESIGN.md#ownership.
 
 const (
 	// offerAfter is how long a closing process simply tries to catch up, which is usually quicker than an offer.

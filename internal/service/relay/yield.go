@@ -14,7 +14,8 @@ import (
 // with a view's trouble: heartbeats, and the reads and claims with which a retry, a backlog or a detour begins.
 //
 // A prompt delivery passes no limiter, because it begins without a store call. Nor does the write that records a
-// delivery, because delaying that would save nothing and could cause a repeat. See docs/dev/adr/0109.
+// delivery, because delaying that would save nothing and could cause a repeat. See
+// internal/service/DESIGN.md#deliveries-under-overload.
 const (
 	// maxCatchUpCalls bounds the reads and claims of one view's visits, and separately the reads of its detours. Each
 	// leads to two or three more calls.

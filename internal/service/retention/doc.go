@@ -2,7 +2,7 @@
 //
 // The goal is to bound the storage of a service with millions of idle keys, without causing conflicts with its
 // commands, and without letting a message, routed command or timer be applied twice. docs/retention.md describes the
-// policy, and docs/dev/adr/0097 the design.
+// policy, and internal/service/DESIGN.md#deletion-and-retention the design.
 //
 // # Invariants
 //

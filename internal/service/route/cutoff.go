@@ -14,7 +14,7 @@ import (
 //
 // Other processes can drop and register the route at any time, so the drop is not cached. It is recorded before the
 // old checkpoints are deleted, and read here after the new one. Recent rows need no read, which keeps it out of the way
-// of a route that has caught up. See docs/dev/adr/0117.
+// of a route that has caught up. See internal/service/DESIGN.md#dropped-routes.
 func (r *Router) afterCutoff(ctx context.Context, route Route, rows []envelope.Row) ([]envelope.Row, error) {
 	latestCutoff := facts.LatestCutoff()
 	isOld := func(row envelope.Row) bool { return row.Entry.Time < latestCutoff }

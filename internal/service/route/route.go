@@ -6,7 +6,7 @@
 // a bucket of the sender's timing wheel, which is a log of timers that are due at about the same time. The stored
 // format calls a bucket a slot: see [envelope.Slot].
 //
-// See docs/dev/adr/0066.
+// See internal/service/DESIGN.md#routes.
 package route
 
 import (

@@ -1,5 +1,5 @@
 // Package erase deletes and trims the keys of a service. It serves both goferry.Service and ferryctl,
-// and decodes no user type. See docs/dev/adr/0097.
+// and decodes no user type. See internal/service/DESIGN.md#deletion-and-retention.
 package erase
 
 import (
