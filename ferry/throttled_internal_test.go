@@ -42,7 +42,7 @@ func TestL195CloseLeavesNoTimer(t *testing.T) {
 	}
 }
 
-// L195: a request is throttled twice, and served after a last pause. Then new requests are served, one each millisecond.
+// L200: a request is throttled twice, and served after a last pause. Then new requests are served, one each millisecond.
 func TestL195AGapHoldsTheWindow(t *testing.T) {
 	t.Parallel()
 	const gap = 300 * time.Millisecond

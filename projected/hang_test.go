@@ -140,6 +140,7 @@ func TestL87WithoutDeadlinesOnlyTheFirstCallerWaits(t *testing.T) {
 	}
 }
 
+// L205.
 func TestL87ASlowViewIsAwaited(t *testing.T) {
 	t.Parallel()
 	for takes, timeout := range map[time.Duration]time.Duration{2 * time.Second: 5 * time.Second, 20 * time.Second: time.Hour} {
@@ -215,6 +216,7 @@ func TestL87EveryInputGetsItsOwnResult(t *testing.T) {
 	})
 }
 
+// L205.
 func TestL87TheFailureOfAnUnawaitedProjectionIsReported(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var log strings.Builder

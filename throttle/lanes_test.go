@@ -30,7 +30,7 @@ func upTo(n int) []int {
 	return keys
 }
 
-// L195: the first request of each batch is throttled for a second.
+// L195, L201: the first request of each batch is throttled for a second.
 func TestL195WhichBatchesKeepTheirSlots(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {

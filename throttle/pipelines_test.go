@@ -73,7 +73,7 @@ func TestL195AThrottledViewHoldsUpNoCaller(t *testing.T) {
 	})
 }
 
-// L195: a few throttled commits let each batch resend its rows, but only briefly.
+// L201: a few throttled commits let each batch resend its rows, but only briefly.
 func TestL195AThrottledViewFailsNoCallerBesideThrottledCommits(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		requests := 0
@@ -88,7 +88,7 @@ func TestL195AThrottledViewFailsNoCallerBesideThrottledCommits(t *testing.T) {
 	})
 }
 
-// L195: the second input finds the outbox full, and writes the view before its commit.
+// L201: the second input finds the outbox full, and writes the view before its commit.
 func TestL195AViewIsRecognizedUnderHoldingAndInAFullOutbox(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		inserts := 0
@@ -181,7 +181,7 @@ func TestL195ACrashIsRepairedDuringAnOverload(t *testing.T) {
 	})
 }
 
-// L195: a quota that is counted per second serves most requests in a burst, which is no sign of spare capacity.
+// L200: a quota that is counted per second serves most requests in a burst, which is no sign of spare capacity.
 // The tests of the benchmarks compare the rate with a limiter's, on sliding windows too.
 func TestL195InputsFormBatchesUnderWindowsOfASecond(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {

@@ -23,7 +23,7 @@ import (
 // smallestDefault gives a pool the default size of machines with up to four cores.
 func smallestDefault(c *pgxpool.Config) { c.MaxConns = 4 }
 
-// L84: the keys below stuck are stuck until the others have finished, and have no deadline. There
+// L84, L203: the keys below stuck are stuck until the others have finished, and have no deadline. There
 // are more of them than connections and workers.
 func TestL84StuckKeys(t *testing.T) {
 	t.Parallel()

@@ -76,7 +76,7 @@ func storedStart(s scene) {
 	s.wantMails(both[0], 3)
 }
 
-// L102: after one entry from a clock that has reached the start, the views get those of slower clocks.
+// L204: after one entry from a clock that has reached the start, the views get those of slower clocks.
 func slowClocks(s scene) {
 	ctx, start, store := s.Context(), time.Now().Add(time.Hour), service.OpenStorage(s.db, "counter").Store
 	slow := open(s, mailing(start))

@@ -2,7 +2,7 @@ package quota
 
 import "testing"
 
-// L195: without the hold of the ferry's window, busy keys get about half the rate, and calls on many keys fail.
+// L200: without the hold of the ferry's window, busy keys get about half the rate, and calls on many keys fail.
 func TestRetryKeepsUpUnderWindowsOfASecond(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -213,7 +213,7 @@ func TestL135ConsumersCatchUpAfterABurst(t *testing.T) {
 	}
 }
 
-// L121, L135: services with few slots, to keep the runs short.
+// L206, L135: services with few slots, to keep the runs short.
 func TestL121AServiceRecoversFromASpike(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
