@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/bench/internal/report"
 )
@@ -28,7 +27,7 @@ func publish(t *testing.T, name string, header []string, rows [][]string, scenar
 	kept := slices.DeleteFunc(rows, func(cells []string) bool { return !slices.Contains(scenarios, cells[1]) })
 	pageMu.Lock()
 	defer pageMu.Unlock()
-	if err := report.Publish(filepath.Join("../..", report.Readme), name, report.Table(header, kept)+"\nMeasured "+time.Now().Format(time.DateOnly)+"."); err != nil {
+	if err := report.Publish(filepath.Join("../..", report.Readme), name, report.Table(header, kept)+"\nMeasured at "+report.Commit()+"."); err != nil {
 		t.Fatal(err)
 	}
 }

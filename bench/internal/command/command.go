@@ -189,7 +189,7 @@ func (o settings) measure(ctx context.Context, show io.Writer, section suite.Sec
 	}
 	measured := origin()
 	if section.Virtual {
-		measured = "Measured " + time.Now().UTC().Format(time.DateOnly) + " in virtual time."
+		measured = "Measured at " + report.Commit() + " in virtual time."
 	}
 	summary := tables.String() + "\n" + measured
 	fmt.Fprintf(show, "### Summary\n\n%s\n\n", summary)

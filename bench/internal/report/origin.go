@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"os/exec"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/shirou/gopsutil/v4/cpu"
@@ -18,9 +20,10 @@ import (
 // tolerable is the share of the machine that other processes may use.
 const tolerable = 0.1
 
-// Origin begins a measurement whose files are in dir. describe returns when and where it was made,
+// Origin begins a measurement whose files are in dir. describe returns its commit and machine,
 // and how busy other processes were. No child process may be running at either call.
 func Origin(dir string) (describe func() string, err error) {
+	commit := Commit()
 	sync, err := syncTime(dir)
 	begun, before := time.Now(), others()
 	return func() string {
@@ -32,8 +35,24 @@ func Origin(dir string) (describe func() string, err error) {
 		case share > tolerable:
 			busy = "**" + busy + "**"
 		}
-		return fmt.Sprintf("Measured %s on %s, while %s. An fsync takes %d µs.", begun.UTC().Format(time.DateOnly), Machine(), busy, sync.Microseconds())
+		return fmt.Sprintf("Measured at %s on %s, while %s. An fsync takes %d µs.", commit, Machine(), busy, sync.Microseconds())
 	}, err
+}
+
+// Commit describes the code that is checked out in the working directory, as in "commit 1a2b3c4d".
+// Changed pages and charts do not count as changes, because publishing one section rewrites them before the next.
+func Commit() string {
+	hash, err := exec.Command("git", "rev-parse", "--short=8", "HEAD").Output()
+	if err != nil {
+		return "an unknown commit"
+	}
+	commit := "commit " + strings.TrimSpace(string(hash))
+
+	changes, err := exec.Command("git", "status", "--porcelain", "--", ":/", ":/!*.md", ":/!*.svg").Output()
+	if err != nil || len(changes) > 0 {
+		return commit + " with local changes"
+	}
+	return commit
 }
 
 // Machine describes the processor and the Go runtime.
