@@ -69,17 +69,38 @@ func hasAnchor(page, anchor string) bool {
 	return strings.Contains(page, `<a id="`+anchor+`">`)
 }
 
-// The list of decisions has each of them.
-func TestDecisionsAreListed(t *testing.T) {
+func TestTheArchitectureListsEveryDesign(t *testing.T) {
 	t.Parallel()
-	decisions, err := filepath.Glob("dev/adr/[0-9]*.md")
-	if err != nil || len(decisions) == 0 {
-		t.Fatalf("got %d decisions: %v", len(decisions), err)
+	architecture := read(t, "dev/architecture.md")
+
+	for _, page := range designs(t) {
+		if !strings.Contains(architecture, "](../"+filepath.ToSlash(page)+") |") {
+			t.Errorf("the table of dev/architecture.md does not list %s", page)
+		}
 	}
-	list := read(t, "dev/adr/README.md")
-	for _, decision := range decisions {
-		if !strings.Contains(list, "]("+filepath.Base(decision)+")") {
-			t.Errorf("dev/adr/README.md does not list %s", decision)
+}
+
+// Comments cite a page of design by its path from the repository's root.
+func TestCitedDesignsExist(t *testing.T) {
+	t.Parallel()
+	citation := regexp.MustCompile(`((?:[\w-]+/)+DESIGN\.md)(?:#([\w-]+))?`)
+
+	texts := map[string]string{}
+	for _, page := range designs(t) {
+		texts[page] = read(t, page)
+	}
+
+	for _, file := range files(t, ".go") {
+		source := read(t, file)
+		if !strings.Contains(source, designPage) {
+			continue
+		}
+		for _, match := range citation.FindAllStringSubmatch(source, -1) {
+			page, anchor := match[1], match[2]
+			text, exists := texts[filepath.Join("..", page)]
+			if !exists || (anchor != "" && !hasAnchor(text, anchor)) {
+				t.Errorf("%s cites %s, which does not exist", file, match[0])
+			}
 		}
 	}
 }

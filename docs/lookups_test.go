@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// lanes.md advises at least four slots for a lookup, and dev/verification.md quotes the figures that this test logs.
+// lanes.md advises at least four slots for a lookup, and dev/verification.md names this test as the evidence.
 func TestSlotsOfALookup(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -23,9 +23,6 @@ func TestSnippets(t *testing.T) {
 		sources = append(sources, source, withoutComments(source))
 	}
 	for _, page := range pages(t) {
-		if filepath.Base(filepath.Dir(page)) == "adr" {
-			continue // A decision may sketch an API that was rejected.
-		}
 		t.Run(filepath.Base(page), func(t *testing.T) {
 			for _, block := range goBlock.FindAllStringSubmatch(read(t, page), -1) {
 				snippet := normalize(block[1])

@@ -127,7 +127,8 @@ func TestNoAnswerIsFalse(t *testing.T) {
 	})
 }
 
-// The figures of docs/dev/verification.md. They also show that the oracle finds what is not promised.
+// The counts support "The order of a batch" in docs/dev/verification.md.
+// They also show that the oracle finds what is not promised.
 func TestEverySmallHistory(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -129,7 +129,7 @@ func TestExpiryLeavesTimeToAnotherProcess(t *testing.T) {
 	})
 }
 
-// The figures for an expiry in docs/dev/verification.md come from this test. It needs the flag -rows.
+// The figures for an expiry in docs/sheets.md come from this test. It needs the flag -rows.
 func TestDailyExpiry(t *testing.T) {
 	run := func(name string, test func(b *agedBook, expire func(ledger))) {
 		t.Run(name, func(t *testing.T) {

@@ -62,7 +62,7 @@ func submitSteadily(t *testing.T, b book, lanes *Wallets, n int, every time.Dura
 	})
 }
 
-// The figures for a steady load in docs/dev/verification.md come from this test.
+// The figures for a steady load in docs/sheets.md come from this test.
 func TestSteadyLoad(t *testing.T) {
 	t.Parallel()
 	for _, every := range []time.Duration{5 * time.Second, 2 * time.Second} {
