@@ -32,8 +32,8 @@ const (
 	columnFence   = "fence" // Not _version, which also changes when a write only checks the fence.
 	columnRecord  = "record"
 	columnID      = "id"
-	columnOrigin  = "_origin" // see origin
-	columnService = "_service"
+	columnOrigin  = "_origin"  // see origin
+	columnService = "_service" // not part of _origin, which earlier releases must still read
 )
 
 // The states of a record.

@@ -182,6 +182,7 @@ func newQuota(perMinute int, reserved float64) quota {
 func (q quota) limit(part float64) rate.Limit { return rate.Limit(float64(q.perMinute) * part / 60) }
 
 // divide gives the callers' bucket all of the quota, or all that the other bucket does not have.
+// A larger bucket would have to refill more slowly to stay within a minute's quota, so busy callers would wait longer.
 func (q quota) divide(divided bool) {
 	if q.perMinute == 0 {
 		return
