@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +28,18 @@ func (o *Outbox[S, I, Row]) Live() error {
 // If ctx ends first, Close cancels the remaining batches, and returns the error of ctx. What was committed is safe. The
 // batches and the sweeper each get the lanes' CancelGrace to return, so only a call that ignores its context outlives Close.
 func (o *Outbox[S, I, Row]) Close(ctx context.Context) error {
+	return o.close(ctx)
+}
+
+// running holds the parts of an [Outbox] that need no types.
+type running struct {
+	lanes        *boxedLanes
+	sweeper      runningSweeper
+	uninstrument func() error
+	onDrop       runtime.Cleanup
+}
+
+func (o *running) close(ctx context.Context) error {
 	lanesErr := o.lanes.Close(ctx)
 	if errors.Is(lanesErr, ferry.ErrReentrant) {
 		return lanesErr // The lanes are still open, and need their sweeper.

@@ -14,19 +14,27 @@ import (
 )
 
 // memoryTable is the [writtenTable] of [InMemory].
-type memoryTable[Row any] struct {
-	rows *memory.RowStore[string, storedBody[Row], string, Entry[Row]]
+type memoryTable struct {
+	rows *memory.RowStore[string, storedBody, string, boxedEntry]
 
 	// removing is held from the comparison of rows until their removal. Nothing else can remove or replace them.
 	removing sync.Mutex
 }
 
-func (t *memoryTable[Row]) page(ctx context.Context, query paging.Query) ([]Entry[Row], string, error) {
-	readAll := func() ([]Entry[Row], error) { return t.rows.Rows(ctx, query.Key) }
-	return paging.OfAll(query, readAll, Entry[Row].id)
+// newMemoryRows returns the parts of [InMemory]. Inlined, it would instantiate the store in the user's package.
+//
+//go:noinline
+func newMemoryRows() (rowStore, writtenTable) {
+	rows := memory.NewRows[string](storedBody.rows, boxedEntry.id)
+	return rows, &memoryTable{rows: rows}
 }
 
-func (t *memoryTable[Row]) expire(ctx context.Context, old func(string, Entry[Row]) bool) (removed int, err error) {
+func (t *memoryTable) page(ctx context.Context, query paging.Query) ([]boxedEntry, string, error) {
+	readAll := func() ([]boxedEntry, error) { return t.rows.Rows(ctx, query.Key) }
+	return paging.OfAll(query, readAll, boxedEntry.id)
+}
+
+func (t *memoryTable) expire(ctx context.Context, old func(string, boxedEntry) bool) (removed int, err error) {
 	for key, err := range t.rows.Keys(ctx) {
 		if err != nil {
 			return removed, err
@@ -36,7 +44,7 @@ func (t *memoryTable[Row]) expire(ctx context.Context, old func(string, Entry[Ro
 			return removed, err
 		}
 
-		if young := slices.IndexFunc(entries, func(entry Entry[Row]) bool { return !old(key, entry) }); young >= 0 {
+		if young := slices.IndexFunc(entries, func(entry boxedEntry) bool { return !old(key, entry) }); young >= 0 {
 			entries = entries[:young]
 		}
 
@@ -54,7 +62,7 @@ func (t *memoryTable[Row]) expire(ctx context.Context, old func(string, Entry[Ro
 }
 
 // dropCopy rewrites the record of key if it is settled, and still has a copy of a removed row.
-func (t *memoryTable[Row]) dropCopy(ctx context.Context, key string) error {
+func (t *memoryTable) dropCopy(ctx context.Context, key string) error {
 	record, err := t.rows.Read(ctx, key)
 	if err != nil || record.Behind {
 		return err
@@ -74,14 +82,14 @@ func (t *memoryTable[Row]) dropCopy(ctx context.Context, key string) error {
 		return nil
 	}
 
-	_, err = t.rows.Commit(ctx, key, record, backends.Record[storedBody[Row]]{Body: storedBody[Row]{encoded: body}})
+	_, err = t.rows.Commit(ctx, key, record, backends.Record[storedBody]{Body: storedBody{encoded: body}})
 	if failure.IsConflict(err) { // Another write has replaced the copy.
 		return nil
 	}
 	return err
 }
 
-func (t *memoryTable[Row]) removeUnchanged(ctx context.Context, key string, entries []Entry[Row]) (int, error) {
+func (t *memoryTable) removeUnchanged(ctx context.Context, key string, entries []boxedEntry) (int, error) {
 	t.removing.Lock()
 	defer t.removing.Unlock()
 
@@ -110,4 +118,4 @@ func (t *memoryTable[Row]) removeUnchanged(ctx context.Context, key string, entr
 	}
 }
 
-func (*memoryTable[Row]) createIndex(context.Context) error { return nil }
+func (*memoryTable) createIndex(context.Context) error { return nil }

@@ -32,6 +32,9 @@ type CallProgress interface {
 	// func(I) (O, bool), where I and O are the input and output types of the call. That function returns the
 	// output for an input, if there is one, and may be called concurrently. Tell(nil) removes it.
 	Tell(answers any)
+	// ConvertAnswers is for a wrapper that changes the input and output types of the call. The ferry passes the argument
+	// of Tell through convert, which returns a function of the ferry's own types, or nil. It must not block or panic.
+	ConvertAnswers(convert func(answers any) any)
 	// CanDetach reports whether the ferry has opted in to FollowUp.
 	CanDetach() bool
 	// FollowUp runs work, which the commit does not depend on, and waits for it for as long as the
