@@ -29,7 +29,7 @@ func (w *wrongOnce) Find(ctx context.Context, key string, ids []string) (map[str
 func TestEachComparisonByItself(t *testing.T) {
 	t.Parallel()
 	constant := func(int, int) (int, int, error) { return 0, 7, nil }
-	sentTwice := plan[int]{{duplicate: 1}}
+	sentTwice := plan{{duplicate: 1}}
 
 	for n, want := range []string{
 		"i1 got 9 as a duplicate, and in the model 7.",

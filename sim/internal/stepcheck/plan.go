@@ -15,10 +15,10 @@ const (
 )
 
 // plan decides a history. All that concerns an input is drawn with it, so that rapid can remove them together.
-type plan[I any] []submission[I]
+type plan []submission
 
-type submission[I any] struct {
-	input  I
+type submission struct {
+	input  any // With a type parameter, each test of a user would compile several more generators.
 	sender sender
 
 	// duplicate, unless it is 0, has resender submit an input again: 1 is this input, 2 the one before, and so on.
@@ -30,7 +30,7 @@ type submission[I any] struct {
 
 // hasEarlierAttempt reports whether a write of the input is already on its way: see [overtakenTable]. It has no draw
 // of its own, so that the fail files of users keep their inputs.
-func (s submission[I]) hasEarlierAttempt() bool { return s.resender.joins }
+func (s submission) hasEarlierAttempt() bool { return s.resender.joins }
 
 type sender struct {
 	writer int
@@ -38,7 +38,7 @@ type sender struct {
 }
 
 // plansOf makes few draws for each input, because the time that rapid needs to shrink grows with their square.
-func plansOf[I any](inputs *rapid.Generator[I]) *rapid.Generator[plan[I]] {
+func plansOf(inputs *rapid.Generator[any]) *rapid.Generator[plan] {
 	var all []sender
 	for writer := range writers {
 		all = append(all, sender{writer: writer}, sender{writer: writer, joins: true})
@@ -47,8 +47,8 @@ func plansOf[I any](inputs *rapid.Generator[I]) *rapid.Generator[plan[I]] {
 	duplicates := rapid.SampledFrom([]int{0, 0, 0, 1, 1, 2, 3, 5})
 	choices := rapid.Uint8Max(maxChoice)
 
-	submissions := rapid.Custom(func(t *rapid.T) submission[I] {
-		s := submission[I]{
+	submissions := rapid.Custom(func(t *rapid.T) submission {
+		s := submission{
 			input:     inputs.Draw(t, "input"),
 			sender:    senders.Draw(t, "sender"),
 			duplicate: duplicates.Draw(t, "duplicate"),
@@ -62,10 +62,10 @@ func plansOf[I any](inputs *rapid.Generator[I]) *rapid.Generator[plan[I]] {
 
 	// A slice of rapid has about five elements, whatever its bound. That is too few to reach most limits of a step.
 	first, second := rapid.SliceOfN(submissions, 0, maxInputs/2), rapid.SliceOfN(submissions, 1, maxInputs/2)
-	return rapid.Custom(func(t *rapid.T) plan[I] { return append(first.Draw(t, "first"), second.Draw(t, "second")...) })
+	return rapid.Custom(func(t *rapid.T) plan { return append(first.Draw(t, "first"), second.Draw(t, "second")...) })
 }
 
-func (p plan[I]) cast() kit.Cast {
+func (p plan) cast() kit.Cast {
 	calls := make([][][]int, writers)
 	submit := func(s sender, n int) {
 		if !s.joins || len(calls[s.writer]) == 0 {
@@ -85,7 +85,7 @@ func (p plan[I]) cast() kit.Cast {
 }
 
 // chooser returns the function that chooses among the scheduler's options. With the first, nothing goes wrong.
-func (p plan[I]) chooser() func(options int) int {
+func (p plan) chooser() func(options int) int {
 	var choices []int
 	for _, s := range p {
 		choices = append(choices, s.choices...)

@@ -13,7 +13,7 @@ func TestPlansReachEveryFault(t *testing.T) {
 	t.Parallel()
 	count := func(n, _ int) (int, int, error) { return n + 1, n, nil }
 	s := Subject[int, int, int]{Write: outbox.New(strconv.Itoa, count, outbox.Config{})}.withDefaults()
-	plans := plansOf(rapid.Int())
+	plans := plansOf(rapid.Int().AsAny())
 
 	var reached tally
 	events := map[string]int{}
