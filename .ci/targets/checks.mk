@@ -2,8 +2,7 @@
 
 .PHONY: preflight gofmt alone platforms check-release check-long check-all
 
-preflight: gofmt alone ## the quickest checks: gofmt, the pins, and that every module builds
-	GOWORK=off go -C internal/tools run ./release "$(CURDIR)" -check-pins
+preflight: gofmt alone ## the quickest checks: gofmt, and that every module builds
 	@# Unlike go build, this links nothing.
 	@go list -export work >/dev/null
 	@GOWORK=off go -C internal/tools list -export ./... >/dev/null
@@ -28,4 +27,4 @@ check-long: ## all checks that are too slow for CI, except the mutants
 	@.ci/stages $(call checks,release) $(call checks,long)
 
 check-all: ## everything, with new seeds: nightly, and before a tag
-	@RAPID_SEED=$${RAPID_SEED:-0} .ci/stages $(call checks,first) check check-long $(call checks,all)
+	@RAPID_SEED=$${RAPID_SEED:-0} .ci/stages $(call checks,first) $(call checks,main) check check-long $(call checks,all)

@@ -16,5 +16,6 @@ jobs:
   check:
     uses: ./.github/workflows/checks.yml
     with:
-      kinds: first check background
+      # A correct pull request can leave pins and mutants stale. A maintainer updates them on the main branch.
+      kinds: first check background ${{ github.event_name == 'push' && 'main' || '' }}
       seed: "1" # A change must pass or fail for its own sake.

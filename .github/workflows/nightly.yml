@@ -13,5 +13,5 @@ jobs:
   check-all:
     uses: ./.github/workflows/checks.yml
     with:
-      kinds: first check background release long all
+      kinds: first main check background release long all
       seed: "0"

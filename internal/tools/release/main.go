@@ -8,7 +8,7 @@
 // nothing. It prints the command that does.
 //
 // Between releases, "make pin" makes them require each other's current commits, so that they
-// install without tags, and "make preflight" fails if they do not. See docs/dev/releasing.md.
+// install without tags, and "make upkeep" fails if they do not. See docs/dev/releasing.md.
 package main
 
 import (
