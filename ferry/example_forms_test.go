@@ -25,27 +25,27 @@ func ExampleKeyless() {
 	// sent [carol]
 }
 
-// The call gets 4 once, and the caller of 6 learns that there is no such user.
+// The call gets "alice" once, and the caller of "carol" learns that there is no such user.
 func ExampleLookup() {
 	ctx := context.Background()
-	getUsers := func(_ context.Context, ids []int) (map[int]string, error) {
-		fmt.Println("get", ids)
-		return map[int]string{4: "alice", 5: "bob"}, nil
+	getUsers := func(_ context.Context, names []string) (ids map[string]int, err error) {
+		fmt.Println("get", names)
+		return map[string]int{"alice": 4, "bob": 5}, nil
 	}
 
 	users := ferry.Lookup(ferry.Config{MaxInFlight: 4}, getUsers)
 	defer users.Close(ctx)
 
-	found, _ := users.SubmitAll(ctx, []int{4, 4, 5, 6})
-	for _, user := range found {
-		fmt.Printf("%q %v\n", user.Value, user.OK)
+	found, _ := users.SubmitAll(ctx, []string{"alice", "alice", "bob", "carol"})
+	for _, id := range found {
+		fmt.Println(id.Value, id.OK)
 	}
 	// Output:
-	// get [4 5 6]
-	// "alice" true
-	// "alice" true
-	// "bob" true
-	// "" false
+	// get [alice bob carol]
+	// 4 true
+	// 4 true
+	// 5 true
+	// 0 false
 }
 
 // Readings that wait together are written by their sequence numbers, and equal ones in arrival order.

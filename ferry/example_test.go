@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/goferry/goferry/ferry"
 )
@@ -47,18 +46,18 @@ func ExamplePerKey() {
 // The answers are in the order of the inputs, whichever lane was first.
 func ExampleFerry_SubmitAll() {
 	ctx := context.Background()
-	lanes := ferry.PerKey(ferry.Config{}, account, func(_ context.Context, _ string, entries []Entry) ([]string, error) {
-		var outs []string
+	lanes := ferry.PerKey(ferry.Config{}, account, func(_ context.Context, _ string, entries []Entry) ([]int, error) {
+		var outs []int
 		for _, e := range entries {
-			outs = append(outs, strings.ToUpper(e.ID))
+			outs = append(outs, e.Amount)
 		}
 		return outs, nil
 	})
-	outs, errs := lanes.SubmitAll(ctx, []Entry{{ID: "a", Account: "alice"}, {ID: "b", Account: "bob"}, {ID: "c", Account: "alice"}})
+	outs, errs := lanes.SubmitAll(ctx, []Entry{{Account: "alice", Amount: 1}, {Account: "bob", Amount: 2}, {Account: "alice", Amount: 3}})
 	fmt.Println(outs, errors.Join(errs...))
 	fmt.Println(lanes.Close(ctx))
 	// Output:
-	// [A B C] <nil>
+	// [1 2 3] <nil>
 	// <nil>
 }
 
@@ -71,10 +70,10 @@ func ExampleOverflow() {
 			Overloaded: func(any, ferry.Bound) { close(refused) },
 		}},
 		account,
-		func(_ context.Context, _ string, entries []Entry) ([]string, error) {
+		func(_ context.Context, _ string, entries []Entry) ([]int, error) {
 			started <- true
 			<-finish
-			return make([]string, len(entries)), nil
+			return make([]int, len(entries)), nil
 		},
 	)
 	done := make(chan error)
@@ -112,7 +111,7 @@ func ExampleObserver() {
 			BatchEnded: func(_ context.Context, b ferry.Batch, err error) { fmt.Println("ended:", b.Key, err) },
 		}},
 		account,
-		func(context.Context, string, []Entry) ([]string, error) { return nil, errors.New("disk full") },
+		func(context.Context, string, []Entry) ([]int, error) { return nil, errors.New("disk full") },
 	)
 	_, err := lanes.Submit(ctx, Entry{Account: "alice"})
 	fmt.Println(err)

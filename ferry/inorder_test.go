@@ -144,7 +144,7 @@ func TestL191ARefusedInputStopsOnlyLaterOnes(t *testing.T) {
 
 func TestL191InputsThatCannotBeDescribed(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		oddKeyOf := func(input string) any {
+		oddKeyOf := func(input any) any {
 			switch input {
 			case "unhashable":
 				return []int{}
@@ -153,20 +153,20 @@ func TestL191InputsThatCannotBeDescribed(t *testing.T) {
 			case "NaN":
 				return math.NaN()
 			}
-			return keyOf(input)
+			return keyOf(input.(string))
 		}
-		call := func(_ context.Context, _ any, inputs []string) ([]string, error) { return inputs, nil }
-		f := ferry.PerKeyWeighed(ferry.Config{}, oddKeyOf, weigh, call)
+		call := func(_ context.Context, _ any, inputs []any) ([]any, error) { return inputs, nil }
+		f := ferry.PerKeyWeighed(ferry.Config{}, oddKeyOf, func(input any) int { return weigh(input.(string)) }, call)
 		defer f.Close(t.Context())
 
-		_, errs := f.SubmitInOrder(t.Context(), []string{"unhashable", "NaN", "nil"})
+		_, errs := f.SubmitInOrder(t.Context(), []any{"unhashable", "NaN", "nil"})
 		wantEachError(t, errs, ferry.ErrKey, ferry.ErrKey, nil)
 
-		_, errs = f.SubmitInOrder(t.Context(), []string{"a1*no weight", "a2", "b1"})
+		_, errs = f.SubmitInOrder(t.Context(), []any{"a1*no weight", "a2", "b1"})
 		assert.ErrorContains(t, errs[0], "panic")
 		wantEachError(t, errs[1:], ferry.ErrSkipped, nil)
 
-		_, errs = f.SubmitInOrder(t.Context(), []string{"", "a2", "b1"})
+		_, errs = f.SubmitInOrder(t.Context(), []any{"", "a2", "b1"})
 		assert.ErrorContains(t, errs[0], "panic")
 		wantEachError(t, errs[1:], ferry.ErrSkipped, ferry.ErrSkipped)
 	})
@@ -236,7 +236,7 @@ func TestTheFailedBatchOfACancelledCallSkipsNoOtherInput(t *testing.T) {
 
 func TestAFerryWithoutOrderRefusesSubmitInOrder(t *testing.T) {
 	t.Parallel()
-	unused := func(context.Context, []string) ([]string, error) { panic("sent") }
+	unused := func(context.Context, []string) ([]int, error) { panic("sent") }
 	inputs := []string{"a1", "a2"}
 
 	_, keyless := ferry.Keyless(ferry.Config{}, unused).SubmitInOrder(t.Context(), inputs)

@@ -86,7 +86,7 @@ type modelFlush struct{ parcels []*parcel }
 // parcel is an input, with what the model knows of it, and what its caller got.
 type parcel struct {
 	id     int
-	input  *parcel // what its caller submits: the parcel itself, or the earlier one that it duplicates
+	input  *parcel // whose ID its caller submits: the parcel itself, or the earlier one that it duplicates
 	key    string
 	weight int
 	rank   int64 // 0 in a ferry without ranks
@@ -641,9 +641,9 @@ func (m *model) drained() bool {
 	return m.closing && (len(m.lanes) == 0 || m.aborted && !m.now.Before(m.graceEnd))
 }
 
-// subject is a ferry of any form.
+// subject is a ferry of any form. Its inputs are the IDs of parcels.
 type subject interface {
-	Submit(context.Context, *parcel) (int, error)
+	Submit(ctx context.Context, id int) (int, error)
 	Flush(context.Context) error
 	FlushKey(context.Context, string) error
 	Close(context.Context) error
@@ -652,7 +652,7 @@ type subject interface {
 
 // keylessSubject gives a keyless ferry the key type of the model.
 type keylessSubject[O any] struct {
-	*ferry.Ferry[struct{}, *parcel, O]
+	*ferry.Ferry[struct{}, int, O]
 }
 
 func (k keylessSubject[O]) FlushKey(ctx context.Context, _ string) error {
@@ -684,11 +684,10 @@ type machine struct {
 	all     []*voyage
 }
 
-func (m *machine) call(ctx context.Context, key string, inputs []*parcel) ([]int, error) {
-	v := &voyage{ctx: ctx, key: key, back: make(chan func() ([]int, error), 1), do: make(chan func())}
-	for _, p := range inputs {
-		v.got = append(v.got, p.id)
-	}
+func (m *machine) parcel(id int) *parcel { return m.parcels[id-1] }
+
+func (m *machine) call(ctx context.Context, key string, inputs []int) ([]int, error) {
+	v := &voyage{ctx: ctx, key: key, got: slices.Clone(inputs), back: make(chan func() ([]int, error), 1), do: make(chan func())}
 	for _, caller := range ferry.Callers(ctx) {
 		v.ids = append(v.ids, caller.Value(parcelKey{}).(int))
 	}
@@ -759,7 +758,7 @@ func (m *machine) submit(t *rapid.T) {
 	m.parcels = append(m.parcels, p)
 	ctx := m.drawContext(t, p)
 	go func() {
-		out, err := m.f.Submit(ctx, p.input)
+		out, err := m.f.Submit(ctx, p.input.id)
 		s := told(p, out, err)
 		p.got.Store(&s)
 	}()
@@ -1112,8 +1111,8 @@ type form struct{ keyless, ranked, lookup, distinct, throttled bool }
 // open makes the ferry of m.
 func (m *machine) open(f form) {
 	m.keyless, m.ranked, m.lookup, m.distinct = f.keyless, f.ranked, f.lookup, f.distinct
-	weight := func(p *parcel) int { return p.weight }
-	rank := func(p *parcel) int64 { return p.rank }
+	weight := func(id int) int { return m.parcel(id).weight }
+	rank := func(id int) int64 { return m.parcel(id).rank }
 
 	if f.lookup {
 		lookup := ferry.Lookup(m.cfg, m.lookUp).WithWeight(weight)
@@ -1128,7 +1127,7 @@ func (m *machine) open(f form) {
 	}
 
 	if f.keyless {
-		keyless := ferry.Keyless(m.cfg, func(ctx context.Context, inputs []*parcel) ([]int, error) {
+		keyless := ferry.Keyless(m.cfg, func(ctx context.Context, inputs []int) ([]int, error) {
 			return m.call(ctx, onlyKey, inputs)
 		}).WithWeight(weight)
 		if f.ranked {
@@ -1138,7 +1137,7 @@ func (m *machine) open(f form) {
 		return
 	}
 
-	perKey := ferry.PerKeyWeighed(m.cfg, func(p *parcel) string { return p.key }, weight, m.call)
+	perKey := ferry.PerKeyWeighed(m.cfg, func(id int) string { return m.parcel(id).key }, weight, m.call)
 	if f.ranked {
 		perKey.WithRank(rank)
 	}

@@ -51,8 +51,9 @@ func TestALaneOutlivesTheKeyOfItsFirstCaller(t *testing.T) {
 func TestHotKeysOutliveTheirCallers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var hot ferry.HotKeys
-		f := ferry.PerKey(ferry.Config{Observer: hot.Observer()}, nameOf, func(_ context.Context, _ accountName, inputs []accountName) ([]int, error) {
-			return make([]int, len(inputs)), nil
+		cfg := ferry.Config{Observer: hot.Observer()}
+		f := ferry.PerKey(cfg, nameOf, func(_ context.Context, _ accountName, inputs []accountName) ([]accountName, error) {
+			return inputs, nil
 		})
 
 		for len(hot.Hottest(1)) == 0 { // Only a sample of the batches is counted.

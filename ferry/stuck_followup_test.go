@@ -15,42 +15,51 @@ import (
 // probeTime is how long a call waits for a projection that is expected to hang.
 const probeTime = 100 * ms
 
-// projection is an input that says how long the projection after its commit takes, and how it ends.
+// projection says how long the projection after a commit to its key takes, and how it ends.
 type projection struct {
 	key  int
 	took time.Duration
 	err  error
 }
 
-// projecting is a ferry whose calls run the projection of their first input as a follow-up.
+// projecting is a ferry whose calls run a projection as a follow-up. Its inputs are keys.
 type projecting struct {
-	*ferry.Ferry[int, projection, struct{}]
-	t *testing.T
+	*ferry.Ferry[int, int, int]
+	t    *testing.T
+	next chan<- projection // for the next call
 }
 
 func newProjecting(t *testing.T, cfg ferry.Config) projecting {
-	call := func(ctx context.Context, _ int, inputs []projection) ([]struct{}, error) {
+	next := make(chan projection, 1)
+	call := func(ctx context.Context, _ int, inputs []int) ([]int, error) {
+		p := <-next
 		progress, _ := callctx.CallProgressOf(ctx)
 		progress.FollowUp(ctx, func(ctx context.Context, _ func(bool)) error {
-			if err := schedule.Sleep(ctx, inputs[0].took); err != nil {
+			if err := schedule.Sleep(ctx, p.took); err != nil {
 				return err
 			}
-			return inputs[0].err
+			return p.err
 		})
-		return make([]struct{}, len(inputs)), nil
+		return inputs, nil
 	}
 
 	cfg.StallAfter = 250 * ms
-	f := ferry.PerKey(cfg, func(p projection) int { return p.key }, call)
+	f := ferry.PerKey(cfg, func(key int) int { return key }, call)
 	t.Cleanup(func() { assert.NoError(t, f.Close(context.Background())) })
-	return projecting{f, t}
+	return projecting{f, t, next}
+}
+
+// submit causes a call that runs p.
+func (f projecting) submit(ctx context.Context, p projection) error {
+	f.next <- p
+	return assert.Err(f.Submit(ctx, p.key))
 }
 
 // wantWait submits p, and checks how long that takes.
 func (f projecting) wantWait(p projection, want time.Duration) {
 	f.t.Helper()
 	began := time.Now()
-	assert.NoError(f.t, assert.Err(f.Submit(f.t.Context(), p)))
+	assert.NoError(f.t, f.submit(f.t.Context(), p))
 	assert.Equal(f.t, time.Since(began), want)
 }
 
@@ -60,7 +69,7 @@ func (f projecting) abandon(p projection) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	time.AfterFunc(time.Second, cancel)
 
-	assert.ErrorIs(f.t, assert.Err(f.Submit(ctx, p)), context.Canceled)
+	assert.ErrorIs(f.t, f.submit(ctx, p), context.Canceled)
 	pass(5 * time.Second)
 }
 
