@@ -88,9 +88,8 @@ func TestAFerrySplitsABatchThatExceedsTheBound(t *testing.T) {
 
 func TestTheStateDoesNotCountTowardsMaxBytes(t *testing.T) {
 	t.Parallel()
-	itself := func(id string) string { return id }
-	step := func(_ string, id string) (string, int, error) { return strings.Repeat(id, 1000), 1, nil }
-	write := outbox.New(itself, step, outbox.Config{MaxBytes: 100}).Provide(outbox.InMemory[int]())
+	step := func(_ string, p Payment) (string, Receipt, error) { return strings.Repeat(p.ID, 1000), Receipt{}, nil }
+	write := outbox.New(Payment.Ident, step, outbox.Config{MaxBytes: 100}).Provide(outbox.InMemory[Receipt]())
 
-	assert.Must(t, assert.Err(write.Call(t.Context(), "k", []string{"a"})))
+	assert.Must(t, assert.Err(write.Call(t.Context(), "k", []Payment{{ID: "a"}})))
 }

@@ -132,15 +132,15 @@ func TestOnlyAStoreThatChecksHasGuesses(t *testing.T) {
 
 func TestCachedStatesShareNoMemoryWithCallers(t *testing.T) {
 	t.Parallel()
-	step := func(_ []string, id string) (next, row []string, rejection error) {
-		shared := []string{id}
-		return shared, shared, nil
+	step := func(_ []string, m memo) (next []string, row memo, rejection error) {
+		shared := []string{m.ID}
+		return shared, memo{Tags: shared}, nil
 	}
-	write := outbox.New(func(id string) string { return id }, step, cached)
-	store := outbox.OnEngine[[]string](newCheckingEngine())
+	write := outbox.New(memo.id, step, cached)
+	store := outbox.OnEngine[memo](newCheckingEngine())
 
-	outcomes := assert.Value(write.Provide(store).Call(t.Context(), "k", []string{"a"}))
-	outcomes[0].Result.Row[0] = "modified"
+	outcomes := assert.Value(write.Provide(store).Call(t.Context(), "k", []memo{{ID: "a"}}))
+	outcomes[0].Result.Row.Tags[0] = "modified"
 
 	record, _ := write.Fold.Guess(store, "k", nil)
 	assert.EqualSlices(t, record.State, []string{"a"})
@@ -149,13 +149,13 @@ func TestCachedStatesShareNoMemoryWithCallers(t *testing.T) {
 func TestCacheBytesBoundsKeysAndStates(t *testing.T) {
 	t.Parallel()
 	const keys, keyBytes, stateBytes = 700, 2000, 2000
-	step := func(_, _ string) (string, int, error) { return strings.Repeat("s", stateBytes), 0, nil }
-	write := outbox.New(func(id string) string { return id }, step, cached)
-	store := outbox.OnEngine[int](newCheckingEngine())
+	step := func(string, Payment) (string, Receipt, error) { return strings.Repeat("s", stateBytes), Receipt{}, nil }
+	write := outbox.New(Payment.Ident, step, cached)
+	store := outbox.OnEngine[Receipt](newCheckingEngine())
 
 	key := func(n int) string { return fmt.Sprintf("%0*d", keyBytes, n) }
 	for n := range keys {
-		assert.Value(write.Provide(store).Call(t.Context(), key(n), []string{"a"}))
+		assert.Value(write.Provide(store).Call(t.Context(), key(n), []Payment{{ID: "a"}}))
 	}
 
 	kept := 0

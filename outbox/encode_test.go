@@ -14,25 +14,31 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
-// memo is an input and its own row. It is stored as a text of its size, and counts how often it is encoded.
+// memo is an input and its own row.
 type memo struct {
-	id        string
-	size      int
-	encodings *int
+	ID        string         `json:"-"`
+	Encodings *encodingCount `json:",omitempty"`
+	Text      string
+	Tags      []string        `json:",omitempty"`
+	Raw       json.RawMessage `json:",omitempty"`
 }
 
-func (m memo) MarshalJSON() ([]byte, error) {
-	if m.encodings != nil {
-		*m.encodings++
-	}
-	return []byte(`"` + strings.Repeat("x", m.size) + `"`), nil
+func (m memo) id() string { return m.ID }
+
+// encodingCount counts how often it is encoded.
+type encodingCount int
+
+func (n *encodingCount) MarshalJSON() ([]byte, error) {
+	*n++
+	return []byte("0"), nil
 }
 
-func (m *memo) UnmarshalJSON([]byte) error { return nil }
+func (*encodingCount) UnmarshalJSON([]byte) error { return nil }
 
-func memos(config outbox.Config) outbox.Pipeline[int, memo, memo] {
-	step := func(n int, m memo) (int, memo, error) { return n + 1, m, nil }
-	return outbox.New(func(m memo) string { return m.id }, step, config)
+// memos returns a pipeline whose state is the tags of the last memo.
+func memos(config outbox.Config) outbox.Pipeline[[]string, memo, memo] {
+	step := func(_ []string, m memo) ([]string, memo, error) { return m.Tags, m, nil }
+	return outbox.New(memo.id, step, config)
 }
 
 func TestOversizedRowsAreEncodedFewTimes(t *testing.T) {
@@ -47,23 +53,23 @@ func TestOversizedRowsAreEncodedFewTimes(t *testing.T) {
 
 			batch := make([]memo, 256)
 			for i := range batch {
-				batch[i].id = fmt.Sprint(i)
+				batch[i].ID = fmt.Sprint(i)
 			}
 			for i := test.from; i < test.to; i++ {
-				batch[i].size, batch[i].encodings = maxBytes, new(int)
+				batch[i].Text, batch[i].Encodings = strings.Repeat("x", maxBytes), new(encodingCount)
 			}
 
 			_, errs := lanes.SubmitAll(t.Context(), batch)
 			assert.Must(t, lanes.Close(t.Context()))
 
 			for i, m := range batch {
-				if m.size == 0 {
+				if m.Text == "" {
 					assert.NoError(t, errs[i])
 					continue
 				}
 				assert.ErrorIs(t, errs[i], backends.ErrTooLarge)
-				if *m.encodings > test.most {
-					t.Fatalf("row %d was encoded %d times, want at most %d", i, *m.encodings, test.most)
+				if int(*m.Encodings) > test.most {
+					t.Fatalf("row %d was encoded %d times, want at most %d", i, *m.Encodings, test.most)
 				}
 			}
 		}
@@ -72,40 +78,34 @@ func TestOversizedRowsAreEncodedFewTimes(t *testing.T) {
 
 func TestOnlyARowThatNeverFitsIsTheCulprit(t *testing.T) {
 	t.Parallel()
-	const fitting = 100
-	write := memos(outbox.Config{MaxBytes: len(`[{"id":"b","row":""}]`) + fitting}).Provide(outbox.InMemory[memo]())
+	fitting := strings.Repeat("x", 100)
+	write := memos(outbox.Config{MaxBytes: len(`[{"id":"b","row":{"Text":""}}]`) + len(fitting)}).Provide(outbox.InMemory[memo]())
 
-	for size, want := range map[int]int{fitting: -1, fitting + 1: 2} {
-		_, err := write.Call(t.Context(), "k", []memo{{id: "a"}, {id: "a"}, {id: "b", size: size}})
+	for text, want := range map[string]int{fitting: -1, fitting + "x": 2} {
+		_, err := write.Call(t.Context(), "k", []memo{{ID: "a"}, {ID: "a"}, {ID: "b", Text: text}})
 		culprit, divisible := failure.Divide(err)
 		assert.Equal(t, culprit, want)
 		assert.Equal(t, divisible, true)
 	}
-	assert.Must(t, assert.Err(write.Call(t.Context(), "k", []memo{{id: "b", size: fitting}})))
-	assert.ErrorIs(t, assert.Err(write.Call(t.Context(), "k", []memo{{id: "c", size: fitting + 1}})), backends.ErrTooLarge)
+	assert.Must(t, assert.Err(write.Call(t.Context(), "k", []memo{{ID: "b", Text: fitting}})))
+	assert.ErrorIs(t, assert.Err(write.Call(t.Context(), "k", []memo{{ID: "c", Text: fitting + "x"}})), backends.ErrTooLarge)
 }
 
 func TestAHugeRowIsNeverEncoded(t *testing.T) {
 	t.Parallel()
-	type letter struct {
-		Memo memo
-		Text string
-		Raw  json.RawMessage
-	}
-	call := func(maxBytes int, batch ...letter) error {
-		step := func(n int, l letter) (int, letter, error) { return n + 1, l, nil }
-		write := outbox.New(func(l letter) string { return l.Memo.id }, step, outbox.Config{MaxBytes: maxBytes})
-		return assert.Err(write.Provide(outbox.InMemory[letter]()).Call(t.Context(), "k", batch))
+	call := func(maxBytes int, batch ...memo) error {
+		write := memos(outbox.Config{MaxBytes: maxBytes})
+		return assert.Err(write.Provide(outbox.InMemory[memo]()).Call(t.Context(), "k", batch))
 	}
 
-	huge := letter{Memo: memo{id: "b", encodings: new(int)}, Text: strings.Repeat("x", 5<<20)}
-	err := call(0, letter{Memo: memo{id: "a"}}, huge)
+	huge := memo{ID: "b", Text: strings.Repeat("x", 5<<20), Encodings: new(encodingCount)}
+	err := call(0, memo{ID: "a"}, huge)
 	culprit, _ := failure.Divide(err)
 	assert.ErrorIs(t, err, backends.ErrTooLarge)
 	assert.ErrorContains(t, err, "MaxBytes (262144)")
 	assert.Equal(t, culprit, 1)
-	assert.Equal(t, *huge.Memo.encodings, 0)
+	assert.Equal(t, *huge.Encodings, 0)
 
 	assert.NoError(t, call(math.MaxInt, huge))
-	assert.NoError(t, call(100, letter{Raw: json.RawMessage(strings.Repeat(" ", 1<<20) + "1")}))
+	assert.NoError(t, call(100, memo{Raw: json.RawMessage(strings.Repeat(" ", 1<<20) + "1")}))
 }

@@ -3,7 +3,6 @@ package outbox_test
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/backends"
@@ -12,25 +11,33 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// spelling appends each input to the state. It rejects "x" after the state "a", and its rows do not show the state.
-func spelling() outbox.Pipeline[string, string, string] {
-	step := func(state, letter string) (next, row string, rejection error) {
-		if state+letter == "ax" {
-			return state, "", errors.New("not after a")
+// spelling appends each ID to the state. It rejects "x" after the state "a", and its rows do not show the state.
+func spelling() outbox.Pipeline[string, Payment, Receipt] {
+	step := func(state string, p Payment) (string, Receipt, error) {
+		if state+p.ID == "ax" {
+			return state, Receipt{}, errors.New("not after a")
 		}
-		return state + letter, letter, nil
+		return state + p.ID, Receipt{Payment: p}, nil
 	}
-	return outbox.New(func(letter string) string { return letter }, step, outbox.Config{Retry: schedule.Recurs(1)})
+	return outbox.New(Payment.Ident, step, outbox.Config{Retry: schedule.Recurs(1)})
+}
+
+// spell returns a batch whose IDs are the letters of word.
+func spell(word string) (batch []Payment) {
+	for _, letter := range word {
+		batch = append(batch, Payment{ID: string(letter)})
+	}
+	return batch
 }
 
 // afterRival loses the write of "axb", and lets rival act before the retry. It returns the state at the end.
-func afterRival(t *testing.T, table outbox.Table[string], rival func()) string {
+func afterRival(t *testing.T, table outbox.Table[Receipt], rival func()) string {
 	t.Helper()
-	type record = outbox.Record[string, string]
+	type record = outbox.Record[string, Receipt]
 
 	write, lost := spelling(), false
 	commit := write.Fold.Write
-	write.Fold.Write = func(table outbox.Table[string], ctx context.Context, key string, read, next record) (record, error) {
+	write.Fold.Write = func(table outbox.Table[Receipt], ctx context.Context, key string, read, next record) (record, error) {
 		if lost {
 			return commit(table, ctx, key, read, next)
 		}
@@ -40,7 +47,7 @@ func afterRival(t *testing.T, table outbox.Table[string], rival func()) string {
 		return read, backends.ErrUnknown
 	}
 
-	assert.Value(write.Provide(table).Call(t.Context(), "k", []string{"a", "x", "b"}))
+	assert.Value(write.Provide(table).Call(t.Context(), "k", spell("axb")))
 	return assert.Value(write.Fold.Read(table, t.Context(), "k")).State
 }
 
@@ -59,10 +66,10 @@ func TestARivalsCommitIsNoProofOfALostWrite(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			table := outbox.InMemory[string]()
+			table := outbox.InMemory[Receipt]()
 			rival := func() {
 				for _, batch := range tt.batches {
-					assert.Value(spelling().Provide(table).Call(t.Context(), "k", strings.Split(batch, "")))
+					assert.Value(spelling().Provide(table).Call(t.Context(), "k", spell(batch)))
 				}
 			}
 			assert.Equal(t, afterRival(t, table, rival), tt.want)
@@ -72,10 +79,10 @@ func TestARivalsCommitIsNoProofOfALostWrite(t *testing.T) {
 
 func TestTwoCommitsWhoseRowsWaitAreNoCommitAndProjection(t *testing.T) {
 	t.Parallel()
-	table := struct{ outbox.Table[string] }{outbox.InMemory[string]()}
+	table := struct{ outbox.Table[Receipt] }{outbox.InMemory[Receipt]()}
 	rival := func() {
 		for _, letter := range []string{"a", "b"} {
-			assert.Value(spelling().Fold.Provide(table).Call(t.Context(), "k", []string{letter}))
+			assert.Value(spelling().Fold.Provide(table).Call(t.Context(), "k", spell(letter)))
 		}
 	}
 	assert.Equal(t, afterRival(t, table, rival), "abx")

@@ -23,6 +23,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// Each new combination of state, input and row compiles the pipeline again, which takes over a second. So tests use
+// these types, or those of [counter] or [memos], unless the type is what they test.
 type (
 	Payment = outboxtest.Payment
 	Account = outboxtest.Account

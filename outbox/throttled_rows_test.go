@@ -9,29 +9,23 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/internal/testenv/quotatest"
 	"github.com/goferry/goferry/outbox"
 )
 
-// event is both an input and its row.
-type event struct {
-	N         int
-	Submitted time.Time
-}
-
 // throttledTopic is a table whose Insert stops at the first request that is throttled.
 type throttledTopic struct {
-	outbox.Table[event]
+	outbox.Table[Receipt]
 	gate           *quotatest.Gate
 	rowsPerRequest int
+	submitted      []time.Time // By the number of the payment, which is its Call.
 
 	mu      sync.Mutex
-	arrived []int           // The N of each row, in the order of first arrival.
-	lags    []time.Duration // By N.
+	arrived []int           // The number of each payment, in the order of first arrival.
+	lags    []time.Duration // By number.
 }
 
-func (p *throttledTopic) Insert(ctx context.Context, key string, entries []outbox.Entry[event]) (errs []error) {
+func (p *throttledTopic) Insert(ctx context.Context, key string, entries []Entry) (errs []error) {
 	time.Sleep(5 * time.Millisecond)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -43,24 +37,26 @@ func (p *throttledTopic) Insert(ctx context.Context, key string, entries []outbo
 		errs = append(errs, p.Table.Insert(ctx, key, request)...)
 
 		for _, entry := range request {
-			if !slices.Contains(p.arrived, entry.Row.N) {
-				p.arrived = append(p.arrived, entry.Row.N)
-				p.lags[entry.Row.N] = time.Since(entry.Row.Submitted)
+			if n := entry.Row.Payment.Call; !slices.Contains(p.arrived, n) {
+				p.arrived = append(p.arrived, n)
+				p.lags[n] = time.Since(p.submitted[n])
 			}
 		}
 	}
 	return errs
 }
 
-// publish submits n events to one key, checks that all arrive although some are throttled, and returns their topic.
+// publish submits n payments to one key, checks that all arrive although some are throttled, and returns their topic.
 func publish(t *testing.T, n int, gate *quotatest.Gate, rowsPerRequest int) *throttledTopic {
-	topic := &throttledTopic{Table: outbox.InMemory[event](), gate: gate, rowsPerRequest: rowsPerRequest, lags: make([]time.Duration, n)}
-	id := func(e event) string { return fmt.Sprint(e.N) }
-	count := func(n int, e event) (int, event, error) { return n + 1, e, nil }
-	o := outboxtest.Open(t, outbox.New(id, count, outbox.Config{}), topic, keyK, outbox.Options{})
+	topic := &throttledTopic{
+		Table: outbox.InMemory[Receipt](), gate: gate, rowsPerRequest: rowsPerRequest,
+		submitted: make([]time.Time, n), lags: make([]time.Duration, n),
+	}
+	o := newLedger(t, topic, outbox.Config{}).open(outbox.Options{})
 
 	quotatest.Arrive(n, 100, func(i int) {
-		assert.NoError(t, assert.Err(o.Submit(t.Context(), event{i, time.Now()})))
+		topic.submitted[i] = time.Now()
+		assert.NoError(t, assert.Err(o.Submit(t.Context(), Payment{ID: fmt.Sprint(i), Call: i})))
 	})
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)

@@ -150,12 +150,13 @@ func TestAWindowOnAWrappedEngineChecksIDs(t *testing.T) {
 
 func TestWriteThroughRejectsValuesThatCannotBeEncoded(t *testing.T) {
 	t.Parallel()
-	type input struct{ id, state, row string }
-	step := func(_ string, in input) (string, string, error) { return in.state, in.row, nil }
-	write := outbox.New(func(in input) string { return in.id }, step, outbox.Config{WriteThrough: true})
+	for _, test := range []struct{ id, state, row string }{{id: "\xff"}, {id: "a", state: "\xff"}, {id: "a", row: "\xff"}} {
+		row := Receipt{Payment: Payment{ID: test.row}}
+		step := func(string, Payment) (string, Receipt, error) { return test.state, row, nil }
+		write := outbox.New(Payment.Ident, step, outbox.Config{WriteThrough: true})
+		store := outbox.OnEngine[Receipt](&hintedEngine{through: noFault})
 
-	for _, in := range []input{{id: "\xff"}, {id: "a", state: "\xff"}, {id: "a", row: "\xff"}} {
-		_, err := write.Provide(outbox.OnEngine[string](&hintedEngine{through: noFault})).Call(t.Context(), "k", []input{in})
+		_, err := write.Provide(store).Call(t.Context(), "k", []Payment{{ID: test.id}})
 		assert.ErrorIs(t, err, backends.ErrInvalid)
 	}
 }

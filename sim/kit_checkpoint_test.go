@@ -259,8 +259,8 @@ func TestOtherKitsIgnoreCheckpointed(t *testing.T) {
 
 	const variable = "GOFERRY_SIM_CHECKPOINTED"
 	if os.Getenv(variable) != "" {
-		kit := sim.ForLogStore(func(*testing.T) logVariant {
-			return logVariant{LogStore: memory.NewLog[string, int, string, string]()}
+		kit := sim.ForLogStore(func(*testing.T) *logVariant {
+			return &logVariant{LogStore: memory.NewLog[string, int, string, string]()}
 		})
 		kit.Checkpointed, kit.VirtualTime, kit.Histories = true, true, variantHistories
 		kit.Test(t)

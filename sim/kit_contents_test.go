@@ -56,8 +56,8 @@ func TestContentsOfKitsWithTheirOwnStep(t *testing.T) {
 		testContentsOfNames(t, sim.ForLogStore(func(*testing.T) store { return memory.NewLog[string, int, string, string]() }))
 	})
 	t.Run("outbox", func(t *testing.T) {
-		open := func(*testing.T) outbox.Table[string] { return outbox.InMemory[string]() }
-		testContentsOfNames(t, sim.ForOutbox(open, outbox.Config{}, nameID))
+		open := func(*testing.T) outbox.Table[payment] { return outbox.InMemory[payment]() }
+		testContentsOfNames(t, sim.ForOutbox(open, outbox.Config{}, atOneTime))
 	})
 }
 

@@ -256,10 +256,10 @@ type ledgerLog struct {
 }
 
 func testRefusingLog(put ledgerPut) func(*testing.T) {
-	open := func(*testing.T) ledgerLog {
-		return ledgerLog{memory.NewLog[string, int, string, string](), newLedgerTable()}
+	open := func(*testing.T) *ledgerLog {
+		return &ledgerLog{memory.NewLog[string, int, string, string](), newLedgerTable()}
 	}
-	view := projected.Tail("rows", func(l ledgerLog, ctx context.Context, key string, entries []nameEntry) []error {
+	view := projected.Tail("rows", func(l *ledgerLog, ctx context.Context, key string, entries []nameEntry) []error {
 		var ids []string
 		for _, at := range entries {
 			ids = append(ids, at.ID)
@@ -267,10 +267,10 @@ func testRefusingLog(put ledgerPut) func(*testing.T) {
 		return put(l.table, ctx, key, ids)
 	})
 
-	kit := sim.ForLogView(open, view, func(l ledgerLog, ctx context.Context, key string) ([]string, error) {
+	kit := sim.ForLogView(open, view, func(l *ledgerLog, ctx context.Context, key string) ([]string, error) {
 		return l.table.view(ctx, key)
 	})
-	kit.RefuseRow = func(l ledgerLog, key, id string) func() { return l.table.refuse(key, id) }
+	kit.RefuseRow = func(l *ledgerLog, key, id string) func() { return l.table.refuse(key, id) }
 	kit.VirtualTime, kit.Histories = true, variantHistories
 	return kit.Test
 }

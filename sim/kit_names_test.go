@@ -15,11 +15,11 @@ import (
 	"github.com/goferry/goferry/sim"
 )
 
-type tableKit = sim.Kit[outbox.Table[tableRow], error, string, string, string, outbox.Record[[]string, tableRow], outbox.Result[tableRow]]
+type tableKit = sim.Kit[outbox.Table[payment], error, string, string, string, outbox.Record[[]string, payment], outbox.Result[payment]]
 
 func (s schema) kit(window int) *tableKit {
 	open := func(*testing.T) *database { return s.open() }
-	kit := sim.ForOutbox(open, outbox.Config{Window: window}, func(id string) tableRow { return tableRow{Note: id} })
+	kit := sim.ForOutbox(open, outbox.Config{Window: window}, func(id string) payment { return payment{Note: id} })
 	kit.VirtualTime, kit.Histories = true, 1
 	if window > 0 {
 		kit.View = storedIDs
@@ -136,7 +136,7 @@ func TestTablesThatRejectOrKeepPass(t *testing.T) {
 	for n := range 200 {
 		known = append(known, probing.Input("", n))
 	}
-	probing.View = func(table outbox.Table[tableRow], ctx context.Context, key string) ([]string, error) {
+	probing.View = func(table outbox.Table[payment], ctx context.Context, key string) ([]string, error) {
 		ids, err := storedIDs(table, ctx, key)
 		return slices.DeleteFunc(ids, func(id string) bool { return !slices.Contains(known, id) }), err
 	}
@@ -170,7 +170,7 @@ func TestKitsShareATable(t *testing.T) {
 		t.Run(prefix, func(t *testing.T) {
 			t.Parallel()
 			kit := withKeyPrefix(prefix, schema{}.kit(5))
-			kit.Open = func(*testing.T) outbox.Table[tableRow] { return table }
+			kit.Open = func(*testing.T) outbox.Table[payment] { return table }
 			kit.Seed = 1
 			kit.Test(t)
 		})

@@ -50,11 +50,11 @@ type sixRequests struct{ fiveRequests }
 
 func newSixRequests(mistake string) *sixRequests {
 	return &sixRequests{fiveRequests{
-		mistake: mistake, records: map[string]tableRecord{}, rows: map[[2]string]tableRow{}, refused: map[[2]string]bool{},
+		mistake: mistake, records: map[string]tableRecord{}, rows: map[[2]string]payment{}, refused: map[[2]string]bool{},
 	}}
 }
 
-func (s *sixRequests) Find(ctx context.Context, key string, ids []string) (map[string]tableRow, error) {
+func (s *sixRequests) Find(ctx context.Context, key string, ids []string) (map[string]payment, error) {
 	if slices.ContainsFunc(ids, func(id string) bool { return len(id) > longestID }) {
 		return nil, backends.ErrTooLarge
 	}
@@ -68,7 +68,7 @@ func (s *sixRequests) Swap(ctx context.Context, key, token string, body []byte, 
 	return s.fiveRequests.Swap(ctx, key, token, body, pending)
 }
 
-func (s *sixRequests) commit(ctx context.Context, key, token string, body []byte, entries []outbox.Entry[tableRow]) (string, error) {
+func (s *sixRequests) commit(ctx context.Context, key, token string, body []byte, entries []outbox.Entry[payment]) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -121,14 +121,14 @@ func (s *sixRequests) checkToken(key, token string) error {
 }
 
 // newRows returns the rows to insert. With an error, it returns those before the one that has failed.
-func (s *sixRequests) newRows(key string, entries []outbox.Entry[tableRow]) (map[[2]string]tableRow, error) {
-	rows := map[[2]string]tableRow{}
+func (s *sixRequests) newRows(key string, entries []outbox.Entry[payment]) (map[[2]string]payment, error) {
+	rows := map[[2]string]payment{}
 	for i, entry := range entries {
 		switch s.mistake {
 		case commitShortensID:
 			entry.ID = entry.ID[:min(len(entry.ID), longestID)]
 		case commitDropsField:
-			entry.Row.Extra = ""
+			entry.Row.Cents = 0
 		case commitUsesOtherKey:
 			key = "other"
 		}
@@ -159,26 +159,26 @@ func (s *sixRequests) newRows(key string, entries []outbox.Entry[tableRow]) (map
 // testSixRequests returns the number of tables whose sixth request was called.
 func testSixRequests(t *testing.T, mistake string, config outbox.Config) (used int) {
 	var current *sixRequests
-	open := func(*testing.T) outbox.Table[tableRow] {
+	open := func(*testing.T) outbox.Table[payment] {
 		table := newSixRequests(mistake)
 		current = table
 
 		count := sync.OnceFunc(func() { used++ })
-		return outbox.Atomic(table, func(ctx context.Context, key, token string, body []byte, entries []outbox.Entry[tableRow]) (string, error) {
+		return outbox.Atomic(table, func(ctx context.Context, key, token string, body []byte, entries []outbox.Entry[payment]) (string, error) {
 			count()
 			return table.commit(ctx, key, token, body, entries)
 		})
 	}
 
-	kit := sim.ForOutbox(open, config, func(id string) tableRow { return tableRow{Note: id, Extra: "x"} })
+	kit := sim.ForOutbox(open, config, func(id string) payment { return payment{Note: id, Cents: 1} })
 	kit.VirtualTime, kit.Histories = true, 20
 	if mistake == "" || mistake == commitIgnoresRefusals {
-		kit.RefuseRow = func(_ outbox.Table[tableRow], key, id string) func() {
+		kit.RefuseRow = func(_ outbox.Table[payment], key, id string) func() {
 			return refuseTableRow(&current.fiveRequests, key, id)
 		}
 	}
 	if config.Window > 0 {
-		kit.View = func(_ outbox.Table[tableRow], ctx context.Context, key string) ([]string, error) {
+		kit.View = func(_ outbox.Table[payment], ctx context.Context, key string) ([]string, error) {
 			return delivered(&current.fiveRequests, ctx, key)
 		}
 	}
@@ -258,13 +258,14 @@ func TestMistakesInTheSixthRequestAreNamed(t *testing.T) {
 
 func TestAStepPassesOnAnAtomicTable(t *testing.T) {
 	t.Parallel()
-	step := func(n int, id string) (int, tableRow, error) { return n + 1, tableRow{Note: id}, nil }
+	step := func(sum int, p payment) (int, payment, error) { return sum + p.Cents, p, nil }
+	payments := rapid.Map(rapid.StringMatching("[a-z]{2}"), func(id string) payment { return payment{ID: id, Cents: 1} })
 
 	for _, window := range []int{0, 2} {
 		table := newSixRequests("")
-		write := outbox.New(func(id string) string { return id }, step, outbox.Config{WriteThrough: true, CacheBytes: 1 << 20, Window: window})
+		write := outbox.New(payment.id, step, outbox.Config{WriteThrough: true, CacheBytes: 1 << 20, Window: window})
 
-		kit := sim.ForOutboxStep(write, rapid.StringMatching("[a-z]{2}"))
+		kit := sim.ForOutboxStep(write, payments)
 		kit.Table, kit.Length = outbox.Atomic(table, table.commit), -1
 		kit.Test(t)
 	}

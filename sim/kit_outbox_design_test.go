@@ -17,12 +17,6 @@ import (
 	"github.com/goferry/goferry/sim"
 )
 
-type payment struct {
-	ID    string
-	At    time.Time `json:",omitzero"`
-	Cents int
-}
-
 // tokenFunc returns the token that follows old.
 type tokenFunc func(old string, body []byte) string
 

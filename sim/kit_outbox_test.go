@@ -11,13 +11,22 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
 )
 
-type tableRow struct{ Note, Extra string }
+// payment is the row of all tests of ForOutbox, which is compiled again for each type of row. Some steps take it as input.
+type payment struct {
+	ID, Payer string
+	Cents     int
+	Note      string
+	At        time.Time `json:",omitzero"`
+}
+
+func (p payment) id() string { return p.ID }
 
 type tableRecord struct {
 	body    []byte
@@ -61,11 +70,11 @@ type fiveRequests struct {
 
 	mu      sync.Mutex
 	records map[string]tableRecord
-	rows    map[[2]string]tableRow
+	rows    map[[2]string]payment
 	refused map[[2]string]bool
 }
 
-func refuseTableRow(table outbox.Table[tableRow], key, id string) (allow func()) {
+func refuseTableRow(table outbox.Table[payment], key, id string) (allow func()) {
 	f := table.(*fiveRequests)
 	set := func(refused bool) {
 		f.mu.Lock()
@@ -126,7 +135,7 @@ func (f *fiveRequests) Swap(ctx context.Context, key, token string, body []byte,
 
 var errOver25 = errors.New("too many items")
 
-func (f *fiveRequests) Insert(ctx context.Context, key string, entries []outbox.Entry[tableRow]) []error {
+func (f *fiveRequests) Insert(ctx context.Context, key string, entries []outbox.Entry[payment]) []error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -155,7 +164,7 @@ func (f *fiveRequests) Insert(ctx context.Context, key string, entries []outbox.
 	return errs
 }
 
-func (f *fiveRequests) Find(ctx context.Context, key string, ids []string) (map[string]tableRow, error) {
+func (f *fiveRequests) Find(ctx context.Context, key string, ids []string) (map[string]payment, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -174,11 +183,11 @@ func (f *fiveRequests) Find(ctx context.Context, key string, ids []string) (map[
 		key = sim.AnyText(0)
 	}
 
-	found := map[string]tableRow{}
+	found := map[string]payment{}
 	for _, id := range ids {
 		row, present := f.rows[[2]string{key, id}]
 		if f.mistake == findDropsField {
-			row.Extra = ""
+			row.Cents = 0
 		}
 		if present || f.mistake == findInvents {
 			found[id] = row
@@ -202,7 +211,7 @@ func (f *fiveRequests) PendingKeys(context.Context) iter.Seq2[string, error] {
 }
 
 // delivered reads the rows of a key without Find, as the consumer of a topic would.
-func delivered(table outbox.Table[tableRow], _ context.Context, key string) (ids []string, err error) {
+func delivered(table outbox.Table[payment], _ context.Context, key string) (ids []string, err error) {
 	f := table.(*fiveRequests)
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -219,10 +228,10 @@ func delivered(table outbox.Table[tableRow], _ context.Context, key string) (ids
 func testFiveRequests(t *testing.T, mistake string, config outbox.Config) {
 	open := func(*testing.T) *fiveRequests {
 		return &fiveRequests{
-			mistake: mistake, records: map[string]tableRecord{}, rows: map[[2]string]tableRow{}, refused: map[[2]string]bool{},
+			mistake: mistake, records: map[string]tableRecord{}, rows: map[[2]string]payment{}, refused: map[[2]string]bool{},
 		}
 	}
-	kit := sim.ForOutbox(open, config, func(id string) tableRow { return tableRow{Note: id, Extra: "x"} })
+	kit := sim.ForOutbox(open, config, func(id string) payment { return payment{Note: id, Cents: 1} })
 	kit.VirtualTime, kit.Histories = true, 20
 	kit.RefuseRow = refuseTableRow
 	if mistake == cannotFind {
@@ -289,9 +298,9 @@ func TestPlayFindsATableThatDropsInputs(t *testing.T) {
 	t.Parallel()
 
 	for mistake, fails := range map[string]bool{"": false, findInvents: true} {
-		table := &fiveRequests{mistake: mistake, records: map[string]tableRecord{}, rows: map[[2]string]tableRow{}}
+		table := &fiveRequests{mistake: mistake, records: map[string]tableRecord{}, rows: map[[2]string]payment{}}
 		open := func(*testing.T) *fiveRequests { return table }
-		kit := sim.ForOutbox(open, outbox.Config{}, func(id string) tableRow { return tableRow{Note: id} })
+		kit := sim.ForOutbox(open, outbox.Config{}, func(id string) payment { return payment{Note: id} })
 
 		history := kit.Play(table, sim.Scenario{Writers: []string{"ab", "bc"}}, func([]string) int { return 0 })
 

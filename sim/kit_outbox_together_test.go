@@ -13,12 +13,12 @@ import (
 )
 
 // wrongWhenShared returns a table that makes its mistake only in a commit that overlaps another.
-func wrongWhenShared(mistake string) outbox.Table[tableRow] {
+func wrongWhenShared(mistake string) outbox.Table[payment] {
 	table := newSixRequests("")
 	turn := make(chan struct{}, 1)
 	var running atomic.Int64
 
-	return outbox.Atomic(table, func(ctx context.Context, key, token string, body []byte, entries []outbox.Entry[tableRow]) (string, error) {
+	return outbox.Atomic(table, func(ctx context.Context, key, token string, body []byte, entries []outbox.Entry[payment]) (string, error) {
 		overlaps := running.Add(1) > 1
 		defer running.Add(-1)
 		time.Sleep(time.Millisecond)
@@ -49,8 +49,8 @@ func TestMistakesInASharedStatementAreNamed(t *testing.T) {
 	} {
 		t.Run(mistake, func(t *testing.T) {
 			if os.Getenv(isFailing) != "" {
-				open := func(*testing.T) outbox.Table[tableRow] { return wrongWhenShared(mistake) }
-				kit := sim.ForOutbox(open, outbox.Config{}, func(id string) tableRow { return tableRow{Note: id, Extra: "x"} })
+				open := func(*testing.T) outbox.Table[payment] { return wrongWhenShared(mistake) }
+				kit := sim.ForOutbox(open, outbox.Config{}, func(id string) payment { return payment{Note: id, Cents: 1} })
 				kit.VirtualTime, kit.Histories = true, 20
 				kit.Test(t)
 				return

@@ -14,7 +14,7 @@ import (
 )
 
 // readToken is the mistake: it fetches the token of a write afterwards.
-func readToken(ctx context.Context, table outbox.Table[tableRow], key string) (string, error) {
+func readToken(ctx context.Context, table outbox.Table[payment], key string) (string, error) {
 	for range 20 { // Each call gives the kit's second writer more time, which it may need on a busy machine.
 		_ = ctx.Err()
 	}
@@ -22,7 +22,7 @@ func readToken(ctx context.Context, table outbox.Table[tableRow], key string) (s
 	return token, err
 }
 
-type rereadsToken struct{ outbox.Table[tableRow] }
+type rereadsToken struct{ outbox.Table[payment] }
 
 func (r rereadsToken) Swap(ctx context.Context, key, token string, body []byte, pending bool) (string, error) {
 	if _, err := r.Table.Swap(ctx, key, token, body, pending); err != nil {
@@ -31,11 +31,11 @@ func (r rereadsToken) Swap(ctx context.Context, key, token string, body []byte, 
 	return readToken(ctx, r.Table, key)
 }
 
-func withRereadingSwap(*testing.T) outbox.Table[tableRow] { return rereadsToken{newSixRequests("")} }
+func withRereadingSwap(*testing.T) outbox.Table[payment] { return rereadsToken{newSixRequests("")} }
 
-func withRereadingCommit(*testing.T) outbox.Table[tableRow] {
+func withRereadingCommit(*testing.T) outbox.Table[payment] {
 	table := newSixRequests("")
-	return outbox.Atomic(table, func(ctx context.Context, key, token string, body []byte, entries []outbox.Entry[tableRow]) (string, error) {
+	return outbox.Atomic(table, func(ctx context.Context, key, token string, body []byte, entries []outbox.Entry[payment]) (string, error) {
 		if _, err := table.commit(ctx, key, token, body, entries); err != nil {
 			return "", err
 		}
@@ -43,15 +43,15 @@ func withRereadingCommit(*testing.T) outbox.Table[tableRow] {
 	})
 }
 
-func testRereadingTable(open func(*testing.T) outbox.Table[tableRow]) func(*testing.T) {
-	kit := sim.ForOutbox(open, outbox.Config{}, func(id string) tableRow { return tableRow{Note: id} })
+func testRereadingTable(open func(*testing.T) outbox.Table[payment]) func(*testing.T) {
+	kit := sim.ForOutbox(open, outbox.Config{}, func(id string) payment { return payment{Note: id} })
 	kit.VirtualTime, kit.Histories = true, 1
 	return kit.Test
 }
 
 func testRereadingFold(t *testing.T) {
-	step := func(ids []string, id string) ([]string, tableRow, error) {
-		return append(slices.Clip(ids), id), tableRow{}, nil
+	step := func(ids []string, id string) ([]string, payment, error) {
+		return append(slices.Clip(ids), id), payment{}, nil
 	}
 
 	kit := sim.ForFold(outbox.New(func(id string) string { return id }, step, outbox.Config{}).Fold)
@@ -60,7 +60,7 @@ func testRereadingFold(t *testing.T) {
 	kit.VirtualTime, kit.Histories = true, 1
 	kit.Key = strconv.Itoa
 	kit.Input = func(_ string, n int) string { return strconv.Itoa(n) }
-	kit.Log = func(record outbox.Record[[]string, tableRow]) []string { return record.State }
+	kit.Log = func(record outbox.Record[[]string, payment]) []string { return record.State }
 	kit.Test(t)
 }
 

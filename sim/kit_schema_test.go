@@ -67,7 +67,7 @@ type schema struct {
 func (s schema) open() *database {
 	return &database{
 		schema: s, records: map[string]tableRecord{}, flags: map[string]bool{},
-		rows: map[string]map[string]tableRow{}, taken: map[string][2]string{},
+		rows: map[string]map[string]payment{}, taken: map[string][2]string{},
 	}
 }
 
@@ -77,9 +77,9 @@ type database struct {
 
 	mu      sync.Mutex
 	records map[string]tableRecord
-	flags   map[string]bool                // has only the pending keys
-	rows    map[string]map[string]tableRow // by key and ID
-	taken   map[string][2]string           // the key and the ID of each primary key
+	flags   map[string]bool               // has only the pending keys
+	rows    map[string]map[string]payment // by key and ID
+	taken   map[string][2]string          // the key and the ID of each primary key
 }
 
 func (d *database) Get(_ context.Context, key string) ([]byte, string, error) {
@@ -116,7 +116,7 @@ func (d *database) Swap(_ context.Context, key, token string, body []byte, pendi
 	return next.token(), nil
 }
 
-func (d *database) Insert(_ context.Context, key string, entries []outbox.Entry[tableRow]) []error {
+func (d *database) Insert(_ context.Context, key string, entries []outbox.Entry[payment]) []error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
@@ -127,7 +127,7 @@ func (d *database) Insert(_ context.Context, key string, entries []outbox.Entry[
 	return errs
 }
 
-func (d *database) insertLocked(key, id string, row tableRow) error {
+func (d *database) insertLocked(key, id string, row payment) error {
 	if d.id.rejects(id) || d.note.rejects(row.Note) {
 		return errColumnLimit
 	}
@@ -145,18 +145,18 @@ func (d *database) insertLocked(key, id string, row tableRow) error {
 	d.taken[primary] = [2]string{key, id}
 
 	if d.rows[key] == nil {
-		d.rows[key] = map[string]tableRow{}
+		d.rows[key] = map[string]payment{}
 	}
 	row.Note = d.note.stored(row.Note)
 	d.rows[key][id] = row
 	return nil
 }
 
-func (d *database) Find(_ context.Context, key string, ids []string) (map[string]tableRow, error) {
+func (d *database) Find(_ context.Context, key string, ids []string) (map[string]payment, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	found, rows := map[string]tableRow{}, d.rows[d.rowKey.compared(key)]
+	found, rows := map[string]payment{}, d.rows[d.rowKey.compared(key)]
 	for _, id := range ids {
 		if d.id.rejects(id) && !d.findTakesAll {
 			return nil, errColumnLimit
@@ -183,7 +183,7 @@ func (d *database) PendingKeys(context.Context) iter.Seq2[string, error] {
 }
 
 // storedIDs is the View of a [database] whose pipeline has a Window.
-func storedIDs(table outbox.Table[tableRow], _ context.Context, key string) (ids []string, err error) {
+func storedIDs(table outbox.Table[payment], _ context.Context, key string) (ids []string, err error) {
 	d := table.(*database)
 	d.mu.Lock()
 	defer d.mu.Unlock()

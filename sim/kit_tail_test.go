@@ -45,8 +45,8 @@ func TestTailRowsMayBeAheadOfTheCheckpoint(t *testing.T) {
 		{"a refused update is written", movesAnyway{newLogs()}, []string{"a", "b", "c"}, "w3 read,w3 commit,s1 project", "a definite refusal wrote nothing"},
 	}
 	for _, test := range tests {
-		open := func(*testing.T) logVariant { return logVariant{LogStore: test.logs, rows: newBucket(), put: putRows} }
-		kit := sim.ForLogView(open, projected.Tail("rows", logVariant.putEntries), logVariant.shown)
+		open := func(*testing.T) *logVariant { return &logVariant{LogStore: test.logs, rows: newBucket(), put: putRows} }
+		kit := sim.ForLogView(open, projected.Tail("rows", (*logVariant).putEntries), (*logVariant).shown)
 		script := sim.Script(strings.Split(start+test.steps, ",")...)
 
 		history := kit.Play(kit.Open(t), sim.Scenario{Writers: test.writers, Sweepers: 2}, script)

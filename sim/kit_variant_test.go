@@ -219,15 +219,16 @@ func (v logVariant) shown(ctx context.Context, key string) ([]string, error) {
 }
 
 func (v logVariant) test(t *testing.T) {
-	open := func(*testing.T) logVariant {
-		v.LogStore = memory.NewLog[string, int, string, string]()
-		v.rows = newBucket()
-		return v
+	open := func(*testing.T) *logVariant {
+		store := v
+		store.LogStore = memory.NewLog[string, int, string, string]()
+		store.rows = newBucket()
+		return &store
 	}
 
 	kit := sim.ForLogStore(open)
 	if v.put != nil {
-		kit = sim.ForLogView(open, projected.Tail("rows", logVariant.putEntries), logVariant.shown)
+		kit = sim.ForLogView(open, projected.Tail("rows", (*logVariant).putEntries), (*logVariant).shown)
 	}
 	kit.VirtualTime, kit.Histories = true, variantHistories
 	kit.Test(t)

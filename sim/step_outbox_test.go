@@ -19,47 +19,41 @@ import (
 
 // The mistakes that ForOutboxStep finds, and the steps that it passes, are tested in internal/stepcheck.
 
-type movement struct {
-	ID    string
-	Cents int
-}
-
-func (m movement) id() string { return m.ID }
-
-func movements() *rapid.Generator[movement] {
-	return rapid.Custom(func(t *rapid.T) movement {
-		return movement{rapid.StringMatching("[a-z]").Draw(t, "id"), rapid.IntRange(-5, 5).Draw(t, "cents")}
+// movements are orders that pay in or out.
+func movements() *rapid.Generator[Order] {
+	return rapid.Custom(func(t *rapid.T) Order {
+		return Order{ID: rapid.StringMatching("[a-z]").Draw(t, "id"), Cents: rapid.IntRange(-5, 5).Draw(t, "cents")}
 	})
 }
 
-func addMovement(sum int, m movement) (next, row int, rejection error) {
-	return sum + m.Cents, m.Cents, nil
+func countSale(till Till, o Order) (Till, Slip, error) {
+	return Till{Sales: till.Sales + 1}, Slip{Cents: o.Cents}, nil
 }
 
-func overdrawInPlace(pots map[string]int, m movement) (next map[string]int, row int, rejection error) {
-	if pots == nil {
-		pots = map[string]int{}
+func overdrawInPlace(till Till, o Order) (Till, Slip, error) {
+	if till.Refundable == nil {
+		till.Refundable = map[string]int{}
 	}
-	if m.Cents >= 0 {
-		pots = maps.Clone(pots)
+	if o.Cents >= 0 {
+		till.Refundable = maps.Clone(till.Refundable)
 	}
 
-	pots["cash"] += m.Cents
-	if pots["cash"] < 0 {
-		return pots, 0, errors.New("insufficient funds")
+	till.Refundable["cash"] += o.Cents
+	if till.Refundable["cash"] < 0 {
+		return till, Slip{}, errors.New("insufficient funds")
 	}
-	return pots, m.Cents, nil
+	return till, Slip{Cents: o.Cents}, nil
 }
 
 func TestOutboxStepKitUsesItsFields(t *testing.T) {
 	t.Parallel()
-	table := outbox.InMemory[int]()
+	table := outbox.InMemory[Slip]()
 	checked := 0
 
-	kit := sim.ForOutboxStep(outbox.New(movement.id, addMovement, outbox.Config{}), movements())
+	kit := sim.ForOutboxStep(outbox.New(Order.id, countSale, outbox.Config{}), movements())
 	kit.Table = table
 	kit.Key = func(n int) string { return fmt.Sprint("own ", n) }
-	kit.Invariant = func(int, []int) error {
+	kit.Invariant = func(Till, []Slip) error {
 		checked++
 		return nil
 	}
@@ -79,8 +73,8 @@ func TestOutboxStepKitUsesItsFields(t *testing.T) {
 func TestForOutboxStepNeedsItsArguments(t *testing.T) {
 	t.Parallel()
 	const want = "sim: ForOutboxStep: write is the zero value, or inputs is nil"
-	assert.Panics(t, want, func() { sim.ForOutboxStep(outbox.Pipeline[int, movement, int]{}, movements()) })
-	assert.Panics(t, want, func() { sim.ForOutboxStep(outbox.New(movement.id, addMovement, outbox.Config{}), nil) })
+	assert.Panics(t, want, func() { sim.ForOutboxStep(outbox.Pipeline[Till, Order, Slip]{}, movements()) })
+	assert.Panics(t, want, func() { sim.ForOutboxStep(outbox.New(Order.id, countSale, outbox.Config{}), nil) })
 }
 
 func TestOutboxStepKitInAFailedTest(t *testing.T) {
@@ -88,7 +82,7 @@ func TestOutboxStepKitInAFailedTest(t *testing.T) {
 	if os.Getenv(isFailing) != "" {
 		assert.Must(t, flag.Set("test.failfast", "false"))
 		t.Error("the table is broken")
-		sim.ForOutboxStep(outbox.New(movement.id, addMovement, outbox.Config{}), movements()).Test(t)
+		sim.ForOutboxStep(outbox.New(Order.id, countSale, outbox.Config{}), movements()).Test(t)
 		return
 	}
 
@@ -101,7 +95,7 @@ func TestOutboxStepKitInAFailedTest(t *testing.T) {
 func TestOutboxStepKitShrinksAndReplays(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(isFailing) != "" {
-		sim.ForOutboxStep(outbox.New(movement.id, overdrawInPlace, outbox.Config{}), movements()).Test(t)
+		sim.ForOutboxStep(outbox.New(Order.id, overdrawInPlace, outbox.Config{}), movements()).Test(t)
 		return
 	}
 	if testing.Short() {
@@ -109,7 +103,7 @@ func TestOutboxStepKitShrinksAndReplays(t *testing.T) {
 	}
 
 	report := regexp.MustCompile(`sim: law "a step changes nothing in place".*\s+To fix: Copy.*\s+` +
-		`(i\d is {ID:"[ab]" Cents:(0|-1)}\s+){2}# +who +does +state\s+(\d .*\s+){1,6}The key is`)
+		`(i\d is {ID:"[ab]" Kind:"" Receipt:"" Cents:(0|-1)}\s+){2}# +who +does +state\s+(\d .*\s+){1,6}The key is`)
 	said, _ := failElsewhere(t, "-rapid.seed=1")
 	t.Log(said)
 	if !report.MatchString(said) {

@@ -29,13 +29,13 @@ func refundsTwice(till Till, o Order) (Till, Slip, error) {
 }
 
 // ringOf returns a step that overwrites a full ring in place.
-func ringOf(size int) func([]string, Order) ([]string, int, error) {
-	return func(ring []string, o Order) ([]string, int, error) {
+func ringOf(size int) func([]string, Order) ([]string, Slip, error) {
+	return func(ring []string, o Order) ([]string, Slip, error) {
 		if len(ring) < size {
-			return append(slices.Clip(ring), o.ID), 0, nil
+			return append(slices.Clip(ring), o.ID), Slip{}, nil
 		}
 		ring[7] = o.ID
-		return ring, 0, nil
+		return ring, Slip{}, nil
 	}
 }
 
@@ -87,7 +87,9 @@ func TestStepKitsReachAndReplayMistakes(t *testing.T) {
 	}
 	twiceByHand.Invariant = func(w windowed[Till, Slip], slips []Slip) error { return refundsAreCovered(w.State, slips) }
 
-	old := outboxKitOf(func(n int, _ Order) (int, int, error) { return n + 1, 1 / (400 - n), nil })
+	old := outboxKitOf(func(till Till, _ Order) (Till, Slip, error) {
+		return Till{Sales: till.Sales + 1}, Slip{Cents: 1 / (400 - till.Sales)}, nil
+	})
 	old.Length = 500
 	forgetful := recordKitOf(ringUp)
 	forgetful.Forgets = func(windowed[Till, Slip], string) bool { return false }

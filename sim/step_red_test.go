@@ -34,18 +34,18 @@ var brokenSteps = []struct {
 		withStep(func(s Shelf, _ Parcel) (Shelf, int, bool) { return s, 0, false }).Test},
 	{"a map in place", "a step changes no record in place", "changed the record that it was given from map[",
 		func(t *testing.T) {
-			steps := sim.ForStep(Parcel.Ident, func(m map[string]int, p Parcel) (map[string]int, int, bool) {
-				if grams, ok := m[p.ID]; ok {
-					return m, grams, false
+			steps := sim.ForStep(Parcel.Ident, func(m map[string]Parcel, p Parcel) (map[string]Parcel, Parcel, bool) {
+				if found, ok := m[p.ID]; ok {
+					return m, found, false
 				}
 				if m == nil {
-					m = map[string]int{}
+					m = map[string]Parcel{}
 				}
-				m[p.ID] = p.Grams
-				return m, p.Grams, true
+				m[p.ID] = p
+				return m, p, true
 			})
 			steps.Input = parcels
-			steps.Log = func(m map[string]int) []string { return slices.Collect(maps.Keys(m)) }
+			steps.Log = func(m map[string]Parcel) []string { return slices.Collect(maps.Keys(m)) }
 			steps.Test(t)
 		}},
 	{"rows of one identity", "a row belongs to one entry", "both have the identity",

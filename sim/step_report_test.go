@@ -8,21 +8,15 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
 )
 
-// wideInput has its amount in the middle, which is what a report omits of a long value.
-type wideInput struct {
-	ID    int
-	Payer string
-	Cents int
-	Payee string
-}
-
-func wideInputs(size int) *rapid.Generator[wideInput] {
+// wideInputs have their amount in the middle, which is what a report omits of a long value.
+func wideInputs(size int) *rapid.Generator[payment] {
 	name := strings.Repeat("x", size/2)
-	return rapid.Map(rapid.Int(), func(id int) wideInput { return wideInput{id, name, -1, name} })
+	return rapid.Map(rapid.Int(), func(id int) payment { return payment{ID: strconv.Itoa(id), Payer: name, Cents: -1, Note: name} })
 }
 
 func TestReportsShowWholeInputs(t *testing.T) {
@@ -30,11 +24,10 @@ func TestReportsShowWholeInputs(t *testing.T) {
 	errOverdrawn := errors.New("overdrawn")
 
 	overdraw := func(credit, size int) func(*testing.T) {
-		id := func(in wideInput) string { return strconv.Itoa(in.ID) }
-		step := func(balance int, in wideInput) (int, int, error) { return balance + in.Cents, 0, nil }
+		step := func(balance int, p payment) (int, payment, error) { return balance + p.Cents, payment{}, nil }
 
-		kit := sim.ForOutboxStep(outbox.New(id, step, outbox.Config{}), wideInputs(size))
-		kit.Invariant = func(balance int, _ []int) error {
+		kit := sim.ForOutboxStep(outbox.New(payment.id, step, outbox.Config{}), wideInputs(size))
+		kit.Invariant = func(balance int, _ []payment) error {
 			if balance < -credit {
 				return errOverdrawn
 			}
@@ -43,7 +36,8 @@ func TestReportsShowWholeInputs(t *testing.T) {
 		return kit.Test
 	}
 
-	forgetful := sim.ForStep(func(in wideInput) int { return in.ID }, func(int, wideInput) (int, int, bool) { return 0, 0, true })
+	number := func(p payment) int { return assert.Value(strconv.Atoi(p.ID)) }
+	forgetful := sim.ForStep(number, func(int, payment) (int, int, bool) { return 0, 0, true })
 	forgetful.Input = wideInputs(1900)
 	forgetful.Log = func(int) []int { return nil }
 

@@ -90,19 +90,19 @@ func RejectsID(t *testing.T, engine durable.Engine, id string) {
 
 func rejectsID(t *testing.T, engine durable.Engine, config outbox.Config, key, id string) {
 	t.Helper()
-	store := outbox.OnEngine[int](engine)
+	store := outbox.OnEngine[Receipt](engine)
 	write := countEntries(config)
-	lanes := ferry.PerKey(ferry.Config{}, func(string) string { return key }, write.Provide(store).Call)
+	lanes := ferry.PerKey(ferry.Config{}, func(Payment) string { return key }, write.Provide(store).Call)
 	defer lanes.Close(context.Background())
 
-	_, errs := lanes.SubmitAll(t.Context(), []string{"a", id, "b"})
+	_, errs := lanes.SubmitAll(t.Context(), []Payment{{ID: "a"}, {ID: id}, {ID: "b"}})
 	if errs[0] != nil || errs[2] != nil || !failure.IsPermanent(errs[1]) || !failure.IsNotWritten(errs[1]) {
 		t.Errorf("got %v, want a permanent rejection of the second input alone", errs)
 	}
 
 	record, err := write.Fold.Read(store, t.Context(), key)
 	assert.Must(t, err)
-	assert.Equal(t, record.State, 2)
+	assert.Equal(t, record.State.Entries, 2)
 	assert.Equal(t, record.Pending(), false)
 }
 
@@ -115,14 +115,14 @@ func LimitsIDs(t *testing.T, engine durable.Engine, fits, over string) {
 		config.MaxBytes = 4 << 20
 		rejectsID(t, engine, config, key, over)
 
-		outcomes, err := countEntries(config).Provide(outbox.OnEngine[int](engine)).Call(t.Context(), key, []string{fits})
+		outcomes, err := countEntries(config).Provide(outbox.OnEngine[Receipt](engine)).Call(t.Context(), key, []Payment{{ID: fits}})
 		assert.Must(t, err)
 		assert.Equal(t, outcomes[0].Status, projected.Projected)
 	}
 }
 
-// countEntries returns a pipeline whose inputs are IDs. Its rows are tiny, so that only an ID can be too large.
-func countEntries(config outbox.Config) outbox.Pipeline[int, string, int] {
-	step := func(entries int, _ string) (next, row int, rejection error) { return entries + 1, entries, nil }
-	return outbox.New(func(id string) string { return id }, step, config)
+// countEntries returns a pipeline whose rows are small and do not have the ID, so that only an ID can be too large.
+func countEntries(config outbox.Config) outbox.Pipeline[Account, Payment, Receipt] {
+	step := func(a Account, _ Payment) (Account, Receipt, error) { return Book(a, Payment{}) }
+	return outbox.New(Payment.Ident, step, config)
 }

@@ -39,8 +39,7 @@ func ReusedStrings(t *testing.T, store *outbox.Store[Receipt]) {
 // payAndOverwrite submits two IDs, and then the first again.
 func payAndOverwrite(t *testing.T, store *outbox.Store[Receipt], config outbox.Config, key string) {
 	t.Helper()
-	step := func(a Account, _ Payment) (Account, Receipt, error) { return Book(a, Payment{}) } // The row must not have the ID.
-	pipeline := outbox.New(Payment.Ident, step, config).Provide(store)
+	pipeline := countEntries(config).Provide(store) // The row must not have the ID.
 
 	for i, id := range []string{"first", "second", "first"} {
 		var request reused.Request
