@@ -5,6 +5,7 @@ package projected_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/goferry/goferry/fold"
@@ -15,15 +16,14 @@ import (
 // A call that succeeds at once allocates only the two slices of answers and the context of its reads,
 // whatever the number of inputs.
 func TestAllocations(t *testing.T) {
-	read := func(struct{}, context.Context, string) (int, error) { return 1, nil }
-	commit := func(_ struct{}, _ context.Context, _ string, _, next int) (int, error) { return next, nil }
-	step := func(sum, input int) (int, int, bool) { return sum + input, sum, true }
-	project := func(struct{}, context.Context, string, int) error { return nil }
-	f := fold.New[error](func(input int) int { return input }, read, step, commit, schedule.Recurs(3))
-	w := projected.WholeRecord(f, func(sum int) bool { return sum > 0 }, project).Provide(struct{}{})
+	read := func(*store, context.Context, string) (record, error) { return record{behind: true}, nil }
+	commit := func(_ *store, _ context.Context, _ string, _, next record) (record, error) { return next, nil }
+	project := func(*store, context.Context, string, record) error { return nil }
+	f := fold.New[error](ident, read, touch, commit, schedule.Recurs(3))
+	w := projected.WholeRecord(f, record.pending, project).Provide(newStore())
 	for _, n := range []int{1, 8, 128} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			inputs := make([]int, n)
+			inputs := slices.Repeat([]string{"input"}, n)
 			got := testing.AllocsPerRun(100, func() {
 				if _, err := w.Call(context.Background(), "key", inputs); err != nil {
 					t.Fatal(err)

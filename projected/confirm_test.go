@@ -22,30 +22,28 @@ type replicatedMarker struct {
 	waits                  int
 }
 
-func (m *replicatedMarker) read(ctx context.Context, _ string) (bool, error) {
+func (m *replicatedMarker) read(ctx context.Context, _ string) (record, error) {
 	hint.ConfirmLater(ctx, func(context.Context) error {
 		m.waits++
 		return m.standbyErr
 	})
-	return m.pending, nil
+	return record{behind: m.pending}, nil
 }
 
-func (m *replicatedMarker) commit(_ context.Context, _ string, _, next bool) (bool, error) {
-	m.pending = next
+func (m *replicatedMarker) commit(_ context.Context, _ string, _, next record) (record, error) {
+	m.pending = next.behind
 	return next, nil
 }
 
 // project clears the marker even if it fails.
-func (m *replicatedMarker) project(context.Context, string, bool) error {
+func (m *replicatedMarker) project(context.Context, string, record) error {
 	m.pending = false
 	return m.projectErr
 }
 
-func (m *replicatedMarker) pipeline() projected.Provided[*backends.Error, string, int, int, int] {
-	id := func(input int) int { return input }
-	step := func(_ bool, input int) (bool, int, bool) { return true, input, true }
-	commit := fold.New[*backends.Error](id, (*replicatedMarker).read, step, (*replicatedMarker).commit, schedule.Recurs(1))
-	return projected.WholeRecord(commit, func(pending bool) bool { return pending }, (*replicatedMarker).project).Provide(m)
+func (m *replicatedMarker) pipeline() projected.Provided[*backends.Error, string, string, string, string] {
+	commit := fold.New[*backends.Error](ident, (*replicatedMarker).read, touch, (*replicatedMarker).commit, schedule.Recurs(1))
+	return projected.WholeRecord(commit, record.pending, (*replicatedMarker).project).Provide(m)
 }
 
 func TestL179ResumeProjectsOnlyAConfirmedRecord(t *testing.T) {
@@ -62,7 +60,7 @@ func TestL179ResumeProjectsOnlyAConfirmedRecord(t *testing.T) {
 func TestOwnCommitsAndProjectedRecordsNeedNoConfirmation(t *testing.T) {
 	t.Parallel()
 	store := new(replicatedMarker)
-	assert.Value(store.pipeline().Call(t.Context(), "k", []int{1}))
+	assert.Value(store.pipeline().Call(t.Context(), "k", []string{"a"}))
 	assert.Value(store.pipeline().Resume(t.Context(), "k"))
 	assert.Equal(t, store.waits, 0)
 }
@@ -72,7 +70,7 @@ func TestL179AnUnconfirmedProjectionIsNotReported(t *testing.T) {
 	t.Parallel()
 	store := &replicatedMarker{standbyErr: errStandbyDown, projectErr: &backends.Error{Class: backends.ErrUnknown}}
 
-	outcome := assert.Value(store.pipeline().Call(t.Context(), "k", []int{1}))[0]
+	outcome := assert.Value(store.pipeline().Call(t.Context(), "k", []string{"a"}))[0]
 	assert.Equal(t, outcome.Status, projected.Committed)
 	assert.ErrorIs(t, outcome.Err, errStandbyDown)
 }

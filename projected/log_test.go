@@ -126,7 +126,7 @@ func (s overtaken) Register(ctx context.Context, view string) error {
 func TestAViewThatIsAheadStaysThere(t *testing.T) {
 	t.Parallel()
 	shown := int64(0)
-	view := projected.StateView("balance", func(_ ledger, _ context.Context, _ string, _ int, version int64) error {
+	view := projected.StateView("balance", func(_ *bank, _ context.Context, _ string, _ int, version int64) error {
 		shown = max(shown, version)
 		return nil
 	})
@@ -135,10 +135,10 @@ func TestAViewThatIsAheadStaysThere(t *testing.T) {
 		func(backends.At[string, int]) int { return 0 }, schedule.Recurs(0), view)
 	store := memory.NewLogOf[ledger]()
 	slow := overtaken{store, func() error {
-		_, err := write.Provide(store).Call(t.Context(), "acme", []posting{{"2", 4}})
+		_, err := write.Provide(&bank{ledger: store}).Call(t.Context(), "acme", []posting{{"2", 4}})
 		return err
 	}}
-	outcomes, err := write.Provide(slow).Call(t.Context(), "acme", []posting{{"1", 3}})
+	outcomes, err := write.Provide(&bank{ledger: slow}).Call(t.Context(), "acme", []posting{{"1", 3}})
 	if err != nil || outcomes[0].Status != projected.Projected || shown != 2 {
 		t.Errorf("got %v, %v and %d entries in the view, want 2", outcomes, err, shown)
 	}

@@ -18,37 +18,37 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// slow is a store of numbers whose operations take 5 ms. For some keys the commit fails, for others
+// slow is a store whose operations take 5 ms. For some keys the commit fails, for others
 // the projection.
 type slow struct {
 	refuseCommit, refuseView func(key string) bool
 	mu                       sync.Mutex
-	sums                     map[string]int
+	records                  map[string]record
 }
 
-func (s *slow) Read(ctx context.Context, key string) (int, error) {
+func (s *slow) Read(ctx context.Context, key string) (record, error) {
 	if err := schedule.Sleep(ctx, 5*time.Millisecond); err != nil {
-		return 0, err
+		return record{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.sums[key], nil
+	return s.records[key], nil
 }
 
-func (s *slow) Commit(ctx context.Context, key string, _, next int) (int, error) {
+func (s *slow) Commit(ctx context.Context, key string, _, next record) (record, error) {
 	if s.refuseCommit(key) {
-		return 0, conflict
+		return record{}, conflict
 	}
 	if err := schedule.Sleep(ctx, 5*time.Millisecond); err != nil {
-		return 0, err
+		return record{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sums[key] = next
+	s.records[key] = next
 	return next, nil
 }
 
-func (s *slow) Project(_ context.Context, key string, _ int) error {
+func (s *slow) Project(_ context.Context, key string, _ record) error {
 	if s.refuseView(key) {
 		return refused
 	}
@@ -58,19 +58,14 @@ func (s *slow) Project(_ context.Context, key string, _ int) error {
 // served returns how many inputs of each kind of key are answered in 4 s. Each client submits to a
 // key of its own, one input after the other. Those of failing keys wait for a second in between.
 func served(t *testing.T, s *slow, cfg ferry.Config, healthy, failing int) (n, others int) {
-	s.sums = map[string]int{}
+	s.records = map[string]record{}
 	write := projected.WholeRecord(
-		fold.New[*storeError](func(i int) int { return i }, (*slow).Read,
-			func(sum, i int) (int, int, bool) { return sum + 1, sum, true }, (*slow).Commit,
+		fold.New[*storeError](ident, (*slow).Read, touch, (*slow).Commit,
 			schedule.Exponential(50*time.Millisecond).Jittered().And(schedule.Recurs(5))),
-		func(sum int) bool { return sum > 0 }, (*slow).Project)
-	call := write.Provide(s).Call
+		record.pending, (*slow).Project)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 	defer cancel()
-	lanes := ferry.PerKey(cfg, func(key string) string { return key }, func(ctx context.Context, key string, inputs []string) ([]bool, error) {
-		outcomes, err := call(ctx, key, make([]int, len(inputs)))
-		return make([]bool, len(outcomes)), err
-	})
+	lanes := ferry.PerKey(cfg, ident, write.Provide(s).Call)
 	var all sync.WaitGroup
 	var well, badly atomic.Int64
 	for i := range healthy + failing {
@@ -132,22 +127,25 @@ func TestL10AProjectionThatDoesNotReturn(t *testing.T) {
 				}
 			}
 			write := projected.WholeRecord(
-				fold.New[*storeError](ident, func(struct{}, context.Context, string) (int, error) { return 0, nil },
-					func(sum int, input string) (int, string, bool) { return sum + 1, fmt.Sprint(input, " at ", sum), true },
-					func(_ struct{}, _ context.Context, _ string, _, next int) (int, error) {
+				fold.New[*storeError](ident, func(*store, context.Context, string) (record, error) { return record{}, nil },
+					func(r record, input string) (record, string, bool) {
+						next, at, changed := step(r, input)
+						return next, input + " at " + at, changed
+					},
+					func(_ *store, _ context.Context, _ string, _, next record) (record, error) {
 						hang("commit")
 						return next, nil
 					},
 					schedule.Stop()),
-				func(sum int) bool { return sum > 0 },
-				func(struct{}, context.Context, string, int) error { hang("project"); return nil })
-			call := write.Provide(struct{}{}).Call
+				record.pending,
+				func(*store, context.Context, string, record) error { hang("project"); return nil })
+			call := write.Provide(newStore()).Call
 			// A function around the call may pass the inputs on in another order, or leave some
 			// out.
-			sorted := func(ctx context.Context, key string, inputs []string) ([]projected.Outcome[*storeError, string], error) {
+			sorted := func(ctx context.Context, key string, inputs []string) ([]outcome, error) {
 				outs, err := call(ctx, key, []string{inputs[1], inputs[0]})
 				hang("more") // What the projection told does not hold for what comes after it.
-				return append(outs, projected.Outcome[*storeError, string]{}), err
+				return append(outs, outcome{}), err
 			}
 			f := ferry.PerKey(ferry.Config{Linger: time.Second, BatchTimeout: 10 * time.Second}, func(string) string { return "k" }, sorted)
 			began := time.Now()

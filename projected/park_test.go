@@ -70,8 +70,8 @@ func (g *gallery) tried() int {
 }
 
 var hang = projected.New(
-	fold.New[error](ident, (*gallery).Read, backends.Step(func(body []string, input string) ([]string, int, bool) {
-		return append(slices.Clip(body), input), len(body), !slices.Contains(body, input)
+	fold.New[error](ident, (*gallery).Read, backends.Step(func(body []string, input string) ([]string, string, bool) {
+		return append(slices.Clip(body), input), input, !slices.Contains(body, input)
 	}), (*gallery).Commit, schedule.Recurs(6)),
 	page.Pending, (*gallery).project).Parking(page.Refusal, (*gallery).Refuse, (*gallery).Lag)
 
@@ -459,7 +459,7 @@ func TestL62EntriesThatAreNotParked(t *testing.T) {
 
 func TestParkingBadPartsPanic(t *testing.T) {
 	t.Parallel()
-	run := func(write projected.ProjectedWrite[*gallery, error, string, string, string, page, int], park projected.Park) {
+	run := func(write projected.ProjectedWrite[*gallery, error, string, string, string, page, string], park projected.Park) {
 		sweeper := projected.NewSweeper(write, newGallery(nil), (*gallery).PendingKeys)
 		sweeper.Park = park
 		_ = sweeper.Run(t.Context())

@@ -20,23 +20,26 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-type views = backends.ViewStore[string, []string]
+// views wraps a store, so that its pipeline shares the compiled code of the gallery's.
+type views struct {
+	backends.ViewStore[string, []string]
+}
 
 // A sweeper beside healthy writers logs no warnings, although it often finds keys between their
 // commit and their projection.
 func TestHealthyRunIsQuiet(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		enter := func(body []string, input string) ([]string, int, bool) {
-			return append(slices.Clip(body), input), len(body), true
+		enter := func(body []string, input string) ([]string, string, bool) {
+			return append(slices.Clip(body), input), input, true
 		}
 		write := projected.WholeRecord(
-			fold.New[*backends.Error](ident, views.Read, backends.Step(enter), views.Commit,
+			fold.New[error](ident, (*views).Read, backends.Step(enter), (*views).Commit,
 				schedule.Exponential(time.Millisecond).Jittered().And(schedule.Recurs(20))),
-			backends.Record[[]string].Pending, views.Project)
+			page.Pending, (*views).Project)
 		takes := faults.Mix{Latency: faults.Latency{Min: 5 * time.Millisecond, Max: 15 * time.Millisecond}}
 		plan := faults.Plan{Read: takes, List: takes, Commit: takes, Project: takes}
-		store := faults.View(faults.New(plan), memory.New[string](slices.Clone[[]string]))
-		sweeper := projected.NewSweeper(write, store, views.PendingKeys)
+		store := &views{faults.View(faults.New(plan), memory.New[string](slices.Clone[[]string]))}
+		sweeper := projected.NewSweeper(write, store, (*views).PendingKeys)
 		var log bytes.Buffer
 		sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
 		var raced atomic.Int32

@@ -2,7 +2,6 @@ package projected_test
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"strings"
 	"sync"
@@ -24,21 +23,19 @@ type spyStore struct {
 	reads   []string // each with its key and its IDs
 }
 
-func (s *spyStore) readFor(_ context.Context, key string, ids []string) (int, error) {
+func (s *spyStore) readFor(_ context.Context, key string, ids []string) (record, error) {
 	s.reads = append(s.reads, strings.Join(append([]string{key}, ids...), " "))
-	return 0, nil
+	return record{behind: true}, nil
 }
 
 // spiedWrite returns a pipeline whose inputs are their own IDs.
-func spiedWrite() projected.ProjectedWrite[*spyStore, error, string, string, string, int, int] {
-	id := func(input string) string { return input }
-	read := func(s *spyStore, ctx context.Context, key string) (int, error) { return s.readFor(ctx, key, nil) }
-	step := func(int, string) (int, int, bool) { return 0, 0, true }
-	commit := func(*spyStore, context.Context, string, int, int) (int, error) { return 0, nil }
-	project := func(s *spyStore, _ context.Context, _ string, _ int) error { return s.project() }
+func spiedWrite() projected.ProjectedWrite[*spyStore, *storeError, string, string, string, record, string] {
+	read := func(s *spyStore, ctx context.Context, key string) (record, error) { return s.readFor(ctx, key, nil) }
+	commit := func(_ *spyStore, _ context.Context, _ string, _, next record) (record, error) { return next, nil }
+	project := func(s *spyStore, _ context.Context, _ string, _ record) error { return s.project() }
 
-	f := fold.New[error](id, read, step, commit, schedule.Recurs(1)).For((*spyStore).readFor)
-	return projected.WholeRecord(f, func(int) bool { return true }, project)
+	f := fold.New[*storeError](ident, read, touch, commit, schedule.Recurs(1)).For((*spyStore).readFor)
+	return projected.WholeRecord(f, record.pending, project)
 }
 
 func TestWakeKeepsACopyOfItsKey(t *testing.T) {
@@ -79,8 +76,8 @@ func TestADetachedProjectionKeepsCopiesOfItsKeyAndIDs(t *testing.T) {
 
 		var request reused.Request
 		key := request.String("ann") // The pipeline does not get the lane's copy.
-		lanes := ferry.PerKey(ferry.Config{StallAfter: time.Second}, func(string) int { return 0 },
-			func(ctx context.Context, _ int, inputs []string) ([]projected.Outcome[error, int], error) {
+		lanes := ferry.PerKey(ferry.Config{StallAfter: time.Second}, func(string) string { return "lane" },
+			func(ctx context.Context, _ string, inputs []string) ([]outcome, error) {
 				return pipeline.Call(ctx, key, inputs)
 			})
 
@@ -91,7 +88,7 @@ func TestADetachedProjectionKeepsCopiesOfItsKeyAndIDs(t *testing.T) {
 		synctest.Wait()
 		request.End()
 
-		failures <- errors.New("try again")
+		failures <- refused
 		close(failures)
 		assert.NoError(t, lanes.Close(t.Context()))
 		assert.EqualSlices(t, store.reads, []string{"ann first", "ann first"})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -32,11 +33,10 @@ func TestThrottledRowsDoNotKeepARecordGrowing(t *testing.T) {
 
 // longestRecordBehind submits 100 inputs a second to one key, whose puts must pass gate.
 func longestRecordBehind(t *testing.T, gate *quotatest.Gate) (longest int) {
-	type idStore = *memory.RowStore[string, []int, int, int]
+	type idStore = *memory.RowStore[string, []string, string, string]
 
-	self := func(id int) int { return id }
-	rows := func(ids []int) iter.Seq2[int, int] {
-		return func(yield func(int, int) bool) {
+	rows := func(ids []string) iter.Seq2[string, string] {
+		return func(yield func(string, string) bool) {
 			for _, id := range ids {
 				if !yield(id, id) {
 					return
@@ -44,11 +44,11 @@ func longestRecordBehind(t *testing.T, gate *quotatest.Gate) (longest int) {
 			}
 		}
 	}
-	add := func(ids []int, id int) ([]int, int, bool) {
+	add := func(ids []string, id string) ([]string, string, bool) {
 		longest = max(longest, len(ids)+1)
 		return append(slices.Clip(ids), id), id, true
 	}
-	put := func(s idStore, ctx context.Context, key string, ids []int) []error {
+	put := func(s idStore, ctx context.Context, key string, ids []string) []error {
 		time.Sleep(5 * time.Millisecond)
 		if err := gate.Admit(); err != nil {
 			return slices.Repeat([]error{err}, len(ids))
@@ -56,13 +56,13 @@ func longestRecordBehind(t *testing.T, gate *quotatest.Gate) (longest int) {
 		return s.Put(ctx, key, ids)
 	}
 
-	step := backends.StepForgetting(add, func([]int) []int { return nil })
-	commit := fold.New[error](self, idStore.Read, step, idStore.Commit, schedule.Recurs(3))
+	step := backends.StepForgetting(add, func([]string) []string { return nil })
+	commit := fold.New[error](ident, idStore.Read, step, idStore.Commit, schedule.Recurs(3))
 	project := projected.Rows(backends.RowsOf(rows), idStore.Missing, put, idStore.Clear)
-	write := projected.New(commit, backends.Record[[]int].Pending, project).Provide(memory.NewRows[string](rows, self))
-	lanes := ferry.PerKey(ferry.Config{}, func(int) string { return "k" }, write.Call)
+	write := projected.New(commit, page.Pending, project).Provide(memory.NewRows[string](rows, ident))
+	lanes := ferry.PerKey(ferry.Config{}, func(string) string { return "k" }, write.Call)
 
-	quotatest.Arrive(1000, 100, func(id int) { assert.NoError(t, assert.Err(lanes.Submit(t.Context(), id))) })
+	quotatest.Arrive(1000, 100, func(id int) { assert.NoError(t, assert.Err(lanes.Submit(t.Context(), strconv.Itoa(id)))) })
 	assert.Must(t, lanes.Close(t.Context()))
 	return longest
 }

@@ -49,6 +49,12 @@ func step(r record, input string) (record, string, bool) {
 	return r, fmt.Sprint(len(r.log) - 1), true
 }
 
+// touch is a step that makes the record pending, and answers with the input.
+func touch(r record, input string) (record, string, bool) {
+	r.behind = true
+	return r, input, true
+}
+
 func ident(input string) string { return input }
 
 // rules are the promises of the store, which a test can switch off one by one.
@@ -224,6 +230,8 @@ func (s *store) add(key string, entries ...string) {
 	s.put(key, r)
 }
 
+// Tests use these type arguments unless a type is their subject, because the compiler builds the pipeline and its ferry
+// again for each other combination. Another pointer in the place of *store or *storeError costs little.
 type (
 	write   = projected.ProjectedWrite[*store, *storeError, string, string, string, record, string]
 	outcome = projected.Outcome[*storeError, string]

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"strconv"
 	"testing"
 	"time"
 
-	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -26,35 +26,26 @@ type scanResult struct {
 	stuck bool
 }
 
-func (s *scan) list(ctx context.Context) iter.Seq2[int, error] {
-	return func(yield func(int, error) bool) {
+func (s *scan) list(_ *store, ctx context.Context) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
 		for key := 0; schedule.Sleep(ctx, s.wait) == nil && key < s.keys; key++ {
-			if !yield(key, nil) {
+			if !yield(strconv.Itoa(key), nil) {
 				return
 			}
 		}
 		if s.err != nil {
-			yield(0, s.err)
+			yield("", s.err)
 		}
 	}
 }
 
 // runScans runs a sweeper with the default Timeout for one round per scan. Its records are never pending.
 func runScans(t *testing.T, scans ...scan) (results []scanResult) {
-	commit := fold.New[error](
-		func(id int) int { return id },
-		func(*scan, context.Context, int) (int, error) { return 0, nil },
-		func(int, int) (int, int, bool) { return 0, 0, false },
-		func(*scan, context.Context, int, int, int) (int, error) { return 0, nil },
-		schedule.Recurs(0),
-	)
-	write := projected.WholeRecord(commit, func(int) bool { return false }, func(*scan, context.Context, int, int) error { return nil })
-
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 
 	current, began, stuck := scans[0], time.Now(), false
-	sweeper := projected.NewSweeper(write, &current, (*scan).list)
+	sweeper := projected.NewSweeper(whole(0), newStore(), current.list)
 	sweeper.Every = schedule.Spaced(time.Second)
 	sweeper.OnRound = func(round projected.Round, _ error) {
 		stuck = stuck || len(round.Stuck) > 0

@@ -471,7 +471,7 @@ type faultyShelf struct {
 	entriesErr, moveErr error
 }
 
-func (f faultyShelf) Entries(ctx context.Context, key string, from, to int64) iter.Seq2[backends.At[string, int], error] {
+func (f *faultyShelf) Entries(ctx context.Context, key string, from, to int64) iter.Seq2[backends.At[string, int], error] {
 	if f.entriesErr == nil {
 		return f.shelf.Entries(ctx, key, from, to)
 	}
@@ -480,7 +480,7 @@ func (f faultyShelf) Entries(ctx context.Context, key string, from, to int64) it
 	}
 }
 
-func (f faultyShelf) Move(ctx context.Context, key string, read backends.Mark, next backends.Move) (backends.Mark, error) {
+func (f *faultyShelf) Move(ctx context.Context, key string, read backends.Mark, next backends.Move) (backends.Mark, error) {
 	if f.moveErr == nil {
 		return f.shelf.Move(ctx, key, read, next)
 	}
@@ -489,7 +489,7 @@ func (f faultyShelf) Move(ctx context.Context, key string, read backends.Mark, n
 
 func TestTheRetryOfASkippedEntryReportsAFailureOfTheStore(t *testing.T) {
 	t.Parallel()
-	view := projected.Tail("shelf", faultyShelf.put)
+	view := projected.Tail("shelf", (*faultyShelf).put)
 	tests := map[string]struct {
 		store faultyShelf
 		rows  func(backends.At[string, int]) error
@@ -509,7 +509,7 @@ func TestTheRetryOfASkippedEntryReportsAFailureOfTheStore(t *testing.T) {
 			assert.Must(t, err)
 
 			tt.store.shelf = s
-			_, err = view.Project(tt.store, t.Context(), "k", log)
+			_, err = view.Project(&tt.store, t.Context(), "k", log)
 
 			assert.ErrorIs(t, err, refused)
 		})
