@@ -64,7 +64,7 @@ func emptyModuleCache(t *testing.T, r repository, proxies ...string) []string {
 		"GOPROXY="+strings.Join(proxies, ","),
 		"GOSUMDB=off", // The checksum database does not have these versions.
 		"GOFLAGS=-modcacherw"+ // So that the module cache can be removed,
-			" -trimpath", // and so that the next run can use what was built, although its module cache is in another folder.
+			" -trimpath -gcflags=all=-dwarf=false", // and so that it shares the build cache with make and with the next run.
 		"GOWORK=off",
 	)
 }
