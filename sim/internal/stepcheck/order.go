@@ -11,12 +11,12 @@ import (
 // This file checks that the retry after a lost reply applies no input after a later one of its batch (L197).
 
 // landed is the proof of the user's pipeline, for paired records.
-func (h *history[S, I, Row]) landed(_ kit.Do, read, next, now paired[S, Row]) []string {
+func (h *history[S, I, Row]) landed(_ kit.Do, read, next, now paired) []string {
 	proof := landed.ProofOf(&h.write.Fold)
 	if proof == nil {
 		return nil
 	}
-	return proof(h.table, read.record, next.record, now.record)
+	return proof(h.table, h.recordOf(read), h.recordOf(next), h.recordOf(now))
 }
 
 // callOrder follows the commits of one call.

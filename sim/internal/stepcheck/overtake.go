@@ -42,7 +42,7 @@ func (h *history[S, I, Row]) overtakes(batch []int) bool {
 }
 
 // overtakenBy returns the table for a read that input n overtakes. It keeps read.node at the node of the last Get.
-func (h *history[S, I, Row]) overtakenBy(n int, read *paired[S, Row]) outbox.Table[Row] {
+func (h *history[S, I, Row]) overtakenBy(n int, read *paired) outbox.Table[Row] {
 	return overtakenTable[Row]{
 		Table:      h.table,
 		onGet:      func() { read.node = h.committed },
