@@ -25,13 +25,32 @@ type RowStore[K comparable, B any, ID comparable, Row any] struct {
 
 // rows is the view of one key.
 type rows[ID comparable, Row any] struct {
-	byID    map[ID]Row
-	inOrder []Row // in the order in which they were first written
+	byID    map[ID]int // indexes into inOrder
+	inOrder []Row      // in the order in which they were first written
 }
 
 func (r *rows[ID, Row]) has(id ID) bool {
 	_, ok := r.byID[id]
 	return ok
+}
+
+func (r *rows[ID, Row]) remove(ids []ID) {
+	var removed []int
+	for _, id := range ids {
+		if i, exists := r.byID[id]; exists {
+			removed = append(removed, i)
+			delete(r.byID, id)
+		}
+	}
+	slices.Sort(removed)
+
+	kept := make([]Row, len(r.byID))
+	for id, i := range r.byID {
+		removedBefore, _ := slices.BinarySearch(removed, i)
+		r.byID[id] = i - removedBefore
+		kept[i-removedBefore] = r.inOrder[i]
+	}
+	r.inOrder = kept
 }
 
 // NewRows makes an empty store. Only the key type must be written: NewRows[string](of, id). of
@@ -87,7 +106,7 @@ func (s *RowStore[K, B, ID, Row]) Find(ctx context.Context, key K, ids []ID) (ma
 	view := s.views[key]
 	for _, id := range ids {
 		if view != nil && view.has(id) {
-			found[id] = view.byID[id]
+			found[id] = view.inOrder[view.byID[id]]
 		}
 	}
 	callctx.FoundLater(ctx, found)
@@ -115,12 +134,12 @@ func (s *RowStore[K, B, ID, Row]) Put(ctx context.Context, key K, added []Row) [
 func (s *RowStore[K, B, ID, Row]) insert(key K, ids []ID, added []Row) {
 	view := s.views[key]
 	if view == nil {
-		view = &rows[ID, Row]{byID: map[ID]Row{}}
+		view = &rows[ID, Row]{byID: map[ID]int{}}
 		s.views[unshare.Copy(key)] = view
 	}
 	for i, id := range ids {
 		if !view.has(id) {
-			view.byID[unshare.Copy(id)] = added[i]
+			view.byID[unshare.Copy(id)] = len(view.inOrder)
 			view.inOrder = append(view.inOrder, added[i])
 		}
 	}
@@ -186,13 +205,9 @@ func (s *RowStore[K, B, ID, Row]) Compare(ctx context.Context, key K, record bac
 func (s *RowStore[K, B, ID, Row]) RemoveRows(ctx context.Context, key K, record backends.Record[B], ids []ID) error {
 	return s.rewrite(ctx, "remove rows", key, record, func(backends.Record[B]) {
 		view := s.views[key]
-		if view == nil {
-			return
+		if view != nil {
+			view.remove(ids)
 		}
-		for _, id := range ids {
-			delete(view.byID, id)
-		}
-		view.inOrder = slices.DeleteFunc(slices.Clone(view.inOrder), func(row Row) bool { return !view.has(s.id(row)) })
 	})
 }
 
