@@ -109,3 +109,15 @@ func TestAHugeRowIsNeverEncoded(t *testing.T) {
 	assert.NoError(t, call(math.MaxInt, huge))
 	assert.NoError(t, call(100, memo{Raw: json.RawMessage(strings.Repeat(" ", 1<<20) + "1")}))
 }
+
+func TestARowMayLookLikeTheEndOfTheOutbox(t *testing.T) {
+	t.Parallel()
+	write, store := memos(outbox.Config{}), outbox.InMemory[memo]()
+	lookalike := memo{ID: "a", Tags: []string{"true"}, Raw: json.RawMessage(`{"outbox":[],"version":9,"state":["false"]}`)}
+	assert.Value(write.Provide(store).Call(t.Context(), "k", []memo{lookalike}))
+
+	body, _, err := store.Get(t.Context(), "k")
+
+	assert.Must(t, err)
+	assert.Equal(t, string(body), `{"version":1,"state":["true"]}`)
+}
