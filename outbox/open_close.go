@@ -39,15 +39,15 @@ type running struct {
 	onDrop       runtime.Cleanup
 }
 
-func (o *running) close(ctx context.Context) error {
-	lanesErr := o.lanes.Close(ctx)
+func (r *running) close(ctx context.Context) error {
+	lanesErr := r.lanes.Close(ctx)
 	if errors.Is(lanesErr, ferry.ErrReentrant) {
 		return lanesErr // The lanes are still open, and need their sweeper.
 	}
 
-	o.onDrop.Stop()
-	sweeperErr := o.sweeper.stop(ctx)
-	return errors.Join(lanesErr, sweeperErr, o.uninstrument())
+	r.onDrop.Stop()
+	sweeperErr := r.sweeper.stop(ctx)
+	return errors.Join(lanesErr, sweeperErr, r.uninstrument())
 }
 
 // runningSweeper owns the goroutine of the sweeper of an [Outbox].
