@@ -92,7 +92,7 @@ func each(t *testing.T, check func(t *rapid.T, w world)) {
 }
 
 // Verify finds what was spoiled and nothing else, beside writers and sweepers, and writes nothing.
-func TestL64VerifyTellsTheTruth(t *testing.T) {
+func TestAccurateAudits_VerifyTellsTheTruth(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *rapid.T, w world) {
 		want, stop := spoiled(t, w, false)
@@ -108,7 +108,7 @@ func TestL64VerifyTellsTheTruth(t *testing.T) {
 }
 
 // Rebuild mends what it may beside writers and sweepers, and in the end the view shows every entry.
-func TestL65RebuildLosesNothing(t *testing.T) {
+func TestSafeRebuilds_LoseNothing(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *rapid.T, w world) {
 		want, stop := spoiled(t, w, !w.outlast)

@@ -130,7 +130,8 @@ func TestLateIsNotWrong(t *testing.T) {
 	})
 }
 
-// L65: a view that Service has not made recognizes the log of a service by the checkpoint of its messages.
+// Law SafeRebuilds: a view that Service has not made recognizes the log of a service by the checkpoint of
+// its messages.
 func TestTrimmedKeysOfAServiceHaveNoOrphans(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -29,7 +29,7 @@ func (s racing) Read(ctx context.Context, key string) (backends.Record[account],
 
 // An entry is committed and shown between the read and the projection of Rebuild, which must not take it
 // from the view again.
-func TestL65ReplacedUnderTheFence(t *testing.T) {
+func TestSafeRebuilds_ReplacedUnderTheFence(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		held := memory.New[string](func(a account) shown { return shown{Entries: len(a.Entries)} })

@@ -11,11 +11,11 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// TestPendingOfTheZeroRecord is the second half of L28.
+// TestPendingOfTheZeroRecord is the second half of law ReliableMarker.
 func TestPendingOfTheZeroRecord(t *testing.T) {
 	t.Parallel()
 	if (backends.Record[int]{}).Pending() {
-		t.Error("L28: the zero record is pending")
+		t.Error("ReliableMarker: the zero record is pending")
 	}
 	if !(backends.Record[int]{Behind: true}).Pending() {
 		t.Error("a record that is behind is not pending")
@@ -39,7 +39,7 @@ func TestStep(t *testing.T) {
 		{"a change marks the view as behind", record{Body: 1, Fence: 7}, 2, record{Body: 3, Fence: 7, Behind: true}, 20, true},
 		{"a change of the zero record", record{}, 2, record{Body: 2, Behind: true}, 20, true},
 		{"no change keeps body and marker", record{Body: 1, Fence: 7}, -1, record{Body: 1, Fence: 7}, -10, false},
-		{"L28: no change keeps a record behind", record{Body: 1, Fence: 7, Behind: true}, -1, record{Body: 1, Fence: 7, Behind: true}, -10, false},
+		{"ReliableMarker: no change keeps a record behind", record{Body: 1, Fence: 7, Behind: true}, -1, record{Body: 1, Fence: 7, Behind: true}, -10, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -53,7 +53,7 @@ func TestStep(t *testing.T) {
 }
 
 // Each error has exactly one class, and only after an unknown outcome may something have been
-// written. This is L33.
+// written (law ThreeOutcomes).
 func TestErrorClasses(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -123,6 +123,6 @@ func TestEnded(t *testing.T) {
 	cancel()
 	err := backends.Ended(ctx, "commit", "k")
 	if !errors.Is(err, backends.ErrUnknown) || !errors.Is(err, context.Canceled) {
-		t.Errorf("L33: got %v, want an unknown outcome with its cause", err)
+		t.Errorf("ThreeOutcomes: got %v, want an unknown outcome with its cause", err)
 	}
 }

@@ -49,9 +49,9 @@ func (m mixed) Unwrap() error { return m.err }
 
 var errMute = errors.New("mute")
 
-// L36: if an error has a method, what that returns also holds for the errors that it wraps. Of
+// If an error has a method, what that returns also holds for the errors that it wraps. Of
 // joined errors the worst counts.
-func TestL36ErrorsSpeakForWhatTheyWrap(t *testing.T) {
+func TestWrappedErrors_TheOuterOneDecides(t *testing.T) {
 	t.Parallel()
 	wrapped := func(err error) error { return fmt.Errorf("wrapped: %w", err) }
 	tests := []struct {
@@ -94,8 +94,8 @@ func TestL36ErrorsSpeakForWhatTheyWrap(t *testing.T) {
 	}
 }
 
-// L36: if a conflict is joined to another failure, the whole is not a conflict.
-func TestL36IsConflict(t *testing.T) {
+// If a conflict is joined to another failure, the whole is not a conflict.
+func TestWrappedErrors_IsConflict(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name string

@@ -107,7 +107,7 @@ func heap() int64 {
 
 // A ferry keeps some memory to use it again. After the small peak it has all of that, so the large
 // peak must not add any.
-func TestL25IdleKeysCostNothing(t *testing.T) {
+func TestIdleKeysCostNothing_MemoryIsFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const small, large = 4_000, 100_000
 		var gate chan struct{}

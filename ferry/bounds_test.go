@@ -32,7 +32,7 @@ func (p *port) wantRoom(n int) {
 	p.landAll()
 }
 
-func TestL19RejectRefusesBeforeAnythingIsQueued(t *testing.T) {
+func TestExactLimits_RejectRefusesBeforeAnythingIsQueued(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 3, MaxQueuedPerKey: 2, MaxQueuedWeight: 10, MaxWeight: 8})
 		p.submit("z*7")
@@ -58,7 +58,7 @@ func TestL19RejectRefusesBeforeAnythingIsQueued(t *testing.T) {
 	})
 }
 
-func TestL19WaitersAreAdmittedFirstComeFirstServed(t *testing.T) {
+func TestExactLimits_WaitersAreAdmittedFirstComeFirstServed(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxBatch: 1, Overflow: ferry.Wait})
 		p.submit("z0", "a1", "b1", "c1", "d1", "e1")
@@ -71,7 +71,7 @@ func TestL19WaitersAreAdmittedFirstComeFirstServed(t *testing.T) {
 	})
 }
 
-func TestL19ALightArrivalDoesNotOvertakeAHeavyWaiter(t *testing.T) {
+func TestExactLimits_ALightArrivalDoesNotOvertakeAHeavyWaiter(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxBatch: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
 		p.submit("z*10")
@@ -87,7 +87,7 @@ func TestL19ALightArrivalDoesNotOvertakeAHeavyWaiter(t *testing.T) {
 	})
 }
 
-func TestL19AWaiterHasTheKeysPlaceFirstAndThenTheSharedRoom(t *testing.T) {
+func TestExactLimits_AWaiterHasTheKeysPlaceFirstAndThenTheSharedRoom(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 4, MaxQueuedPerKey: 2, MaxBatch: 1, Overflow: ferry.Wait})
 		p.submit("z0")
@@ -113,7 +113,7 @@ func TestL19AWaiterHasTheKeysPlaceFirstAndThenTheSharedRoom(t *testing.T) {
 }
 
 // A quarter of MaxQueued is kept for keys that have less in the queue than is left of it.
-func TestL19FloodedKeysLeaveRoomForOthers(t *testing.T) {
+func TestExactLimits_FloodedKeysLeaveRoomForOthers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 12, MaxQueuedPerKey: 9})
 		p.submit("z0")
@@ -132,7 +132,7 @@ func TestL19FloodedKeysLeaveRoomForOthers(t *testing.T) {
 }
 
 // What MaxQueuedPerKey allows, a key can have when it is alone.
-func TestL19AKeyAloneHasAllItsPlaces(t *testing.T) {
+func TestExactLimits_AKeyAloneHasAllItsPlaces(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 8, MaxQueuedPerKey: 8})
 		p.submit("z0")
@@ -144,7 +144,7 @@ func TestL19AKeyAloneHasAllItsPlaces(t *testing.T) {
 
 // Those that wait because their keys hold much are no line for others. But nobody passes an input
 // of its own key, nor takes the weight that the first of them needs.
-func TestL19KeysThatHoldLittlePassThoseThatWait(t *testing.T) {
+func TestExactLimits_KeysThatHoldLittlePassThoseThatWait(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 8, MaxQueuedPerKey: 5, MaxQueuedWeight: 10, Overflow: ferry.Wait})
 		p.submit("z0", "a1*5", "a2", "a3", "a4", "b1", "b2")
@@ -166,7 +166,7 @@ func TestL19KeysThatHoldLittlePassThoseThatWait(t *testing.T) {
 }
 
 // What is accepted of a key has no gap.
-func TestL19SubmitAllRefusesTheRestOfAKey(t *testing.T) {
+func TestExactLimits_SubmitAllRefusesTheRestOfAKey(t *testing.T) {
 	for name, tt := range map[string]struct {
 		overflow ferry.Overflow
 		accepted []string
@@ -198,7 +198,7 @@ func TestL19SubmitAllRefusesTheRestOfAKey(t *testing.T) {
 	}
 }
 
-func TestL19TheKeysBoundRefusesFirst(t *testing.T) {
+func TestExactLimits_TheKeysBoundRefusesFirst(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxQueuedPerKey: 1, MaxBatch: 1, Overflow: ferry.WaitUpTo(time.Second)})
 		p.submit("z0", "a1", "b1")
@@ -214,7 +214,7 @@ func TestL19TheKeysBoundRefusesFirst(t *testing.T) {
 }
 
 // An input that is withdrawn while it waits for room gives back the place of its key.
-func TestL19APlaceHeldInTheSharedLineIsGivenBack(t *testing.T) {
+func TestExactLimits_APlaceHeldInTheSharedLineIsGivenBack(t *testing.T) {
 	for name, leave := range map[string]func(*ticket){
 		"cancelled":   func(tk *ticket) { tk.cancel() },
 		"out of time": func(*ticket) { pass(time.Second) },
@@ -246,7 +246,7 @@ func TestL19APlaceHeldInTheSharedLineIsGivenBack(t *testing.T) {
 	}
 }
 
-func TestL19ACancelledWaiterWakesThoseBehindIt(t *testing.T) {
+func TestExactLimits_ACancelledWaiterWakesThoseBehindIt(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
 		p.submit("z0")
@@ -267,7 +267,7 @@ func TestL19ACancelledWaiterWakesThoseBehindIt(t *testing.T) {
 	})
 }
 
-func TestL19AWaiterThatRunsOutOfTimeWakesThoseBehindIt(t *testing.T) {
+func TestExactLimits_AWaiterThatRunsOutOfTimeWakesThoseBehindIt(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.WaitUpTo(time.Second)})
 		p.submit("z0")
@@ -286,7 +286,7 @@ func TestL19AWaiterThatRunsOutOfTimeWakesThoseBehindIt(t *testing.T) {
 	})
 }
 
-func TestL19AWithdrawnInputMakesRoom(t *testing.T) {
+func TestExactLimits_AWithdrawnInputMakesRoom(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxQueuedPerKey: 1, Overflow: ferry.Wait})
 		p.submit("z0")
@@ -305,7 +305,7 @@ func TestL19AWithdrawnInputMakesRoom(t *testing.T) {
 	})
 }
 
-func TestL19WaitersAreRefusedAtClose(t *testing.T) {
+func TestExactLimits_WaitersAreRefusedAtClose(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 2, MaxQueuedPerKey: 1, Overflow: ferry.Wait})
 		p.submit("z0")
@@ -328,7 +328,7 @@ func TestL19WaitersAreRefusedAtClose(t *testing.T) {
 	})
 }
 
-func TestL19UnlimitedBoundsAreUnlimited(t *testing.T) {
+func TestExactLimits_UnlimitedBoundsAreUnlimited(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxBatch: -1, MaxWeight: -1, MaxQueued: -1, MaxQueuedWeight: -1, MaxQueuedPerKey: -1, MaxInFlight: -1})
 		p.submit("z0")
@@ -347,7 +347,7 @@ func TestL19UnlimitedBoundsAreUnlimited(t *testing.T) {
 	})
 }
 
-func TestL19ADefaultPlaceForEachKeyIsAQuarterAndAtLeastOne(t *testing.T) {
+func TestExactLimits_ADefaultPlaceForEachKeyIsAQuarterAndAtLeastOne(t *testing.T) {
 	for queued, perKey := range map[int]int{1: 1, 3: 1, 8: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			p := open(t, ferry.Config{MaxQueued: queued})
@@ -360,7 +360,7 @@ func TestL19ADefaultPlaceForEachKeyIsAQuarterAndAtLeastOne(t *testing.T) {
 	}
 }
 
-func TestL19SumsOfWeightsDoNotWrapAround(t *testing.T) {
+func TestExactLimits_SumsOfWeightsDoNotWrapAround(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		const half = "*6000000000000000000"
 		p := open(t, ferry.Config{})
@@ -372,7 +372,7 @@ func TestL19SumsOfWeightsDoNotWrapAround(t *testing.T) {
 }
 
 // The time for which inputs of one SubmitAll may wait for room is counted once for all of them.
-func TestL19SubmitAllWaitsOnce(t *testing.T) {
+func TestExactLimits_SubmitAllWaitsOnce(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, MaxBatch: 1, Overflow: ferry.WaitUpTo(10 * time.Second)})
 		p.submit("z0")

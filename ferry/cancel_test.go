@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-func TestL21WhoLeavesWhileQueuedTakesItsInputBack(t *testing.T) {
+func TestCancellation_WhoLeavesWhileQueuedTakesItsInputBack(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")
@@ -28,7 +28,7 @@ func TestL21WhoLeavesWhileQueuedTakesItsInputBack(t *testing.T) {
 	})
 }
 
-func TestL20NoEmptyBatchIsCalled(t *testing.T) {
+func TestOneResult_NoEmptyBatchIsCalled(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")
@@ -45,7 +45,7 @@ func TestL20NoEmptyBatchIsCalled(t *testing.T) {
 }
 
 // A lane that becomes empty loses its turn: when it has inputs again it joins the end of the queue.
-func TestL18AWithdrawnLaneLosesItsTurn(t *testing.T) {
+func TestFairDispatch_AWithdrawnLaneLosesItsTurn(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")
@@ -61,7 +61,7 @@ func TestL18AWithdrawnLaneLosesItsTurn(t *testing.T) {
 	})
 }
 
-func TestL21WhoLeavesInFlightReturnsAtOnceWithTheOutcomeUnknown(t *testing.T) {
+func TestCancellation_WhoLeavesInFlightReturnsAtOnceWithTheOutcomeUnknown(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0")
@@ -81,7 +81,7 @@ func TestL21WhoLeavesInFlightReturnsAtOnceWithTheOutcomeUnknown(t *testing.T) {
 	})
 }
 
-func TestL21TheContextsOwnErrorIsWrapped(t *testing.T) {
+func TestCancellation_TheContextsOwnErrorIsWrapped(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -108,7 +108,7 @@ func TestSubmitWithAnEndedContextSendsNothing(t *testing.T) {
 // The context ends inside the call, so both the end and the answer are there when the goroutine of
 // the caller looks. Whichever it sees first, it may only return the outcome of its own input, or
 // "unknown" while there is no answer.
-func TestL21TheAnswerWins(t *testing.T) {
+func TestCancellation_TheAnswerWins(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		for range 200 {
 			ctx, cancel := context.WithCancel(context.Background())
@@ -144,7 +144,7 @@ func (c *slowContext) Done() <-chan struct{} {
 
 // A waiter whose caller left while the input was in flight must not be used for another input,
 // which would get the late answer.
-func TestL20ALateAnswerReachesNobodyElse(t *testing.T) {
+func TestOneResult_ALateAnswerReachesNobodyElse(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		for range 50 {
@@ -160,7 +160,7 @@ func TestL20ALateAnswerReachesNobodyElse(t *testing.T) {
 	})
 }
 
-func TestL21LeavingALineOfTheKey(t *testing.T) {
+func TestCancellation_LeavingALineOfTheKey(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxQueuedPerKey: 1, MaxBatch: 1, Overflow: ferry.Wait})
 		p.submit("a0", "a1")
@@ -200,7 +200,7 @@ func (c lockProbe) Deadline() (time.Time, bool) {
 	return c.Context.Deadline()
 }
 
-func TestL26NoLockIsHeldWhileACallersContextIsAsked(t *testing.T) {
+func TestUnlockedCallbacks_NoLockIsHeldWhileACallersContextIsAsked(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, Overflow: ferry.Wait})
 		fates := make([]error, 3)

@@ -23,7 +23,7 @@ func (p *port) closing() (wait func() error, cancel func()) {
 	}
 }
 
-func TestL24CloseDrains(t *testing.T) {
+func TestGracefulClose_Drains(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxBatch: 1})
 		tickets := []*ticket{p.submit("a1"), p.submit("a2"), p.submit("b1")}
@@ -45,7 +45,7 @@ func TestL24CloseDrains(t *testing.T) {
 	})
 }
 
-func TestL24CloseBlocksUntilTheLastAnswer(t *testing.T) {
+func TestGracefulClose_BlocksUntilTheLastAnswer(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: -1})
 		p.submit("a1")
@@ -62,7 +62,7 @@ func TestL24CloseBlocksUntilTheLastAnswer(t *testing.T) {
 	})
 }
 
-func TestL24WhenItsContextEndsQueuedInputsAreNotSentAndCallsDeliver(t *testing.T) {
+func TestGracefulClose_WhenItsContextEndsQueuedInputsAreNotSentAndCallsDeliver(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 2, CancelGrace: time.Minute})
 		committed, failed := p.submit("a1"), p.submit("b1")
@@ -88,7 +88,7 @@ func TestL24WhenItsContextEndsQueuedInputsAreNotSentAndCallsDeliver(t *testing.T
 	})
 }
 
-func TestL24ACallStillOutAfterItsGrace(t *testing.T) {
+func TestGracefulClose_ACallStillOutAfterItsGrace(t *testing.T) {
 	// Not parallel: it counts goroutines.
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: time.Millisecond, BatchTimeout: -1})
@@ -130,7 +130,7 @@ func TestL24ACallStillOutAfterItsGrace(t *testing.T) {
 	})
 }
 
-func TestL24AnUnlimitedGraceWaitsForTheCall(t *testing.T) {
+func TestGracefulClose_AnUnlimitedGraceWaitsForTheCall(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: -1})
 		tk := p.submit("a1")
@@ -146,7 +146,7 @@ func TestL24AnUnlimitedGraceWaitsForTheCall(t *testing.T) {
 	})
 }
 
-func TestL24CloseTwiceAndAtOnce(t *testing.T) {
+func TestGracefulClose_TwiceAndAtOnce(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: time.Second})
 		tk := p.submit("a1")
@@ -178,7 +178,7 @@ func TestL24CloseTwiceAndAtOnce(t *testing.T) {
 
 // If the ferry has drained Close returns nil, even if the context has ended too. This is tried many
 // times, because a select would choose at random.
-func TestL24CloseOfAnIdleFerryWithAnEndedContext(t *testing.T) {
+func TestGracefulClose_OfAnIdleFerryWithAnEndedContext(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		for range 50 {
 			p := open(t, ferry.Config{})
@@ -191,7 +191,7 @@ func TestL24CloseOfAnIdleFerryWithAnEndedContext(t *testing.T) {
 	})
 }
 
-func TestL24CloseWithAnEndedContextGivesUpAtOnce(t *testing.T) {
+func TestGracefulClose_WithAnEndedContextGivesUpAtOnce(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: time.Second, Overflow: ferry.Wait, MaxInFlight: 1, MaxQueuedPerKey: 1, Linger: time.Hour})
 		flying := p.submit("a1")
@@ -212,7 +212,7 @@ func TestL24CloseWithAnEndedContextGivesUpAtOnce(t *testing.T) {
 	})
 }
 
-func TestL24CallersMayLeaveDuringClose(t *testing.T) {
+func TestGracefulClose_CallersMayLeaveDuringClose(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		flying, queued := p.submit("a1"), p.submit("b1")
@@ -229,7 +229,7 @@ func TestL24CallersMayLeaveDuringClose(t *testing.T) {
 	})
 }
 
-func TestL24AFreshFerryCloses(t *testing.T) {
+func TestGracefulClose_OfAFreshFerry(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		assert.NoError(t, p.Close(context.Background()))
@@ -239,7 +239,7 @@ func TestL24AFreshFerryCloses(t *testing.T) {
 
 // Close returns when the goroutines of the ferry have, also one that tells an observer of a call that
 // was given up.
-func TestL24CloseWaitsForObservers(t *testing.T) {
+func TestGracefulClose_WaitsForObservers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		told := false
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: time.Second, Observer: ferry.Observer{Overdue: func(ferry.Batch) {
@@ -256,7 +256,7 @@ func TestL24CloseWaitsForObservers(t *testing.T) {
 }
 
 // When Close has given up, the goroutine of each call ends with it, whatever other calls do.
-func TestL24AWorkerLeavesAfterItsCall(t *testing.T) {
+func TestGracefulClose_AWorkerLeavesAfterItsCall(t *testing.T) {
 	// Not parallel: it counts goroutines.
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: time.Millisecond, BatchTimeout: -1})
@@ -272,7 +272,7 @@ func TestL24AWorkerLeavesAfterItsCall(t *testing.T) {
 	})
 }
 
-func TestL24NothingOfSubmitAllIsTakenAfterClose(t *testing.T) {
+func TestGracefulClose_NothingOfSubmitAllIsTakenAfterClose(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		assert.Must(t, p.Close(context.Background()))

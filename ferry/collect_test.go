@@ -21,8 +21,8 @@ func isCollected[T any](p weak.Pointer[T]) bool {
 	return p.Value() == nil
 }
 
-// L25: each case leaves other timers armed. The callers wait for a second.
-func TestL25AnIdleFerryNeedsNoClose(t *testing.T) {
+// Each case leaves other timers armed. The callers wait for a second.
+func TestIdleKeysCostNothing_AFerryNeedsNoClose(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		cfg     ferry.Config
@@ -57,8 +57,8 @@ func TestL25AnIdleFerryNeedsNoClose(t *testing.T) {
 	}
 }
 
-// L25: a context that outlives its call holds no ferry that it was used with.
-func TestL25AKeptContextHoldsNoOtherFerry(t *testing.T) {
+// A context that outlives its call holds no ferry that it was used with.
+func TestIdleKeysCostNothing_AKeptContextHoldsNoOtherFerry(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		useAnother := func(ctx context.Context) weak.Pointer[loader] {
 			f, _ := recordedLookup(ferry.Config{})

@@ -16,7 +16,7 @@ type tag struct{}
 
 func tagged(name string) context.Context { return context.WithValue(context.Background(), tag{}, name) }
 
-func TestL22TheCallHasTheValuesOfTheFirstCallerStillWaiting(t *testing.T) {
+func TestBatchDeadline_TheCallHasTheValuesOfTheFirstCallerStillWaiting(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")
@@ -44,7 +44,7 @@ func TestL22TheCallHasTheValuesOfTheFirstCallerStillWaiting(t *testing.T) {
 	})
 }
 
-func TestL22ValuesAreChosen(t *testing.T) {
+func TestBatchDeadline_ValuesAreChosen(t *testing.T) {
 	both := func(callers []context.Context) context.Context {
 		name := ""
 		for _, caller := range callers {
@@ -72,7 +72,7 @@ func TestL22ValuesAreChosen(t *testing.T) {
 }
 
 // A fault of Config.Values fails the batch before anything is written, and no other.
-func TestL23ValuesThatCannotBeChosen(t *testing.T) {
+func TestContainedPanics_ValuesThatCannotBeChosen(t *testing.T) {
 	for name, values := range map[string]func([]context.Context) context.Context{
 		"panic": func([]context.Context) context.Context { panic(errBoom) },
 		"nil":   func([]context.Context) context.Context { return nil },
@@ -121,7 +121,7 @@ func TestCallersElsewhereAreNone(t *testing.T) {
 	}
 }
 
-func TestL22NoCallersCancelOrDeadlineReachesTheCall(t *testing.T) {
+func TestBatchDeadline_NoCallersCancelOrDeadlineReachesTheCall(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Hour})
 		start := time.Now()
@@ -142,7 +142,7 @@ func TestL22NoCallersCancelOrDeadlineReachesTheCall(t *testing.T) {
 	})
 }
 
-func TestL22TheDeadlineOfACallIsBatchTimeoutFromItsOwnStart(t *testing.T) {
+func TestBatchDeadline_TheDeadlineOfACallIsBatchTimeoutFromItsOwnStart(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		for _, ask := range []bool{false, true} { // Err has to be right even if nobody has called Done.
 			p := open(t, ferry.Config{BatchTimeout: time.Minute, MaxInFlight: 1})
@@ -186,7 +186,7 @@ func wantEnded(t *testing.T, ctx context.Context, want error) {
 	}
 }
 
-func TestL22TheContextOfACallThatReturnedIsCancelled(t *testing.T) {
+func TestBatchDeadline_TheContextOfACallThatReturnedIsCancelled(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		for _, timeout := range []time.Duration{-1, time.Second} {
 			for _, ask := range []bool{false, true} {
@@ -206,7 +206,7 @@ func TestL22TheContextOfACallThatReturnedIsCancelled(t *testing.T) {
 }
 
 // A call notices its deadline by Done, and returns before anybody has asked for Err.
-func TestL22ADeadlineStaysTheReason(t *testing.T) {
+func TestBatchDeadline_ADeadlineStaysTheReason(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second})
 		p.submit("a1")
@@ -218,7 +218,7 @@ func TestL22ADeadlineStaysTheReason(t *testing.T) {
 	})
 }
 
-func TestL22WithoutBatchTimeoutACallHasNoDeadline(t *testing.T) {
+func TestBatchDeadline_WithoutBatchTimeoutACallHasNoDeadline(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: -1})
 		tk := p.submit("a1")
@@ -239,7 +239,7 @@ func TestL22WithoutBatchTimeoutACallHasNoDeadline(t *testing.T) {
 	})
 }
 
-func TestL22DerivedContexts(t *testing.T) {
+func TestBatchDeadline_DerivedContexts(t *testing.T) {
 	// Not parallel: it counts goroutines.
 	synctest.Test(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Minute})
@@ -280,7 +280,7 @@ func TestL22DerivedContexts(t *testing.T) {
 	})
 }
 
-func TestL22ACallThatReturnsWithinItsGraceDeliversItsOwnAnswer(t *testing.T) {
+func TestBatchDeadline_ACallThatReturnsWithinItsGraceDeliversItsOwnAnswer(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Minute, CancelGrace: time.Second})
 		tk := p.submit("a1")
@@ -291,7 +291,7 @@ func TestL22ACallThatReturnsWithinItsGraceDeliversItsOwnAnswer(t *testing.T) {
 	})
 }
 
-func TestL22ACallStillOutAfterItsGrace(t *testing.T) {
+func TestBatchDeadline_ACallStillOutAfterItsGrace(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Minute, CancelGrace: time.Second, MaxInFlight: 2})
 		first := p.submit("a1")
@@ -324,7 +324,7 @@ func TestL22ACallStillOutAfterItsGrace(t *testing.T) {
 
 // One timer serves the calls of all lanes. Each call is given up at its own time, even if one
 // before it has returned.
-func TestL22EachCallIsGivenUpAtItsOwnTime(t *testing.T) {
+func TestBatchDeadline_EachCallIsGivenUpAtItsOwnTime(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: time.Second})
 		var tickets []*ticket
@@ -345,7 +345,7 @@ func TestL22EachCallIsGivenUpAtItsOwnTime(t *testing.T) {
 	})
 }
 
-func TestL22AnUnlimitedGraceNeverGivesUp(t *testing.T) {
+func TestBatchDeadline_AnUnlimitedGraceNeverGivesUp(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: -1})
 		tk := p.submit("a1")
@@ -357,7 +357,7 @@ func TestL22AnUnlimitedGraceNeverGivesUp(t *testing.T) {
 }
 
 // Many write the largest duration when they mean no limit.
-func TestL22TheLargestTimeouts(t *testing.T) {
+func TestBatchDeadline_TheLargestTimeouts(t *testing.T) {
 	const forever = time.Duration(1<<63 - 1)
 	for name, cfg := range map[string]ferry.Config{
 		"BatchTimeout": {BatchTimeout: forever},
@@ -386,7 +386,7 @@ func TestL22TheLargestTimeouts(t *testing.T) {
 	}
 }
 
-func TestL22TheLargestLingerIsEndedByAFlush(t *testing.T) {
+func TestBatchDeadline_TheLargestLingerIsEndedByAFlush(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: 1<<63 - 1})
 		p.submit("a1")

@@ -18,7 +18,7 @@ func recordedLookup(cfg ferry.Config) (*loader, *recorder[int]) {
 	}), r
 }
 
-func TestL137DuplicatesCountUnlessOnlyDistinctInputsDo(t *testing.T) {
+func TestLookups_DuplicatesCountUnlessOnlyDistinctInputsDo(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		inputs := upTo(1000)
 		for i := range inputs {
@@ -39,7 +39,7 @@ func TestL137DuplicatesCountUnlessOnlyDistinctInputsDo(t *testing.T) {
 	})
 }
 
-func TestL137DuplicatesDoNotEndTheLinger(t *testing.T) {
+func TestLookups_DuplicatesDoNotEndTheLinger(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f, r := recordedLookup(ferry.Config{MaxBatch: 2, Linger: time.Minute})
 		f.CountDistinct()
@@ -54,7 +54,7 @@ func TestL137DuplicatesDoNotEndTheLinger(t *testing.T) {
 	})
 }
 
-func TestL137ABatchEndsAtTheFirstDistinctInputTooMany(t *testing.T) {
+func TestLookups_ABatchEndsAtTheFirstDistinctInputTooMany(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f, r := recordedLookup(ferry.Config{MaxBatch: 2, MaxInFlight: 1})
 
@@ -66,7 +66,7 @@ func TestL137ABatchEndsAtTheFirstDistinctInputTooMany(t *testing.T) {
 }
 
 // Neither an input that has been sent nor the parts of its split batch count for the next batch.
-func TestL137OnlyQueuedInputsEndTheLinger(t *testing.T) {
+func TestLookups_OnlyQueuedInputsEndTheLinger(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		store := &pickyStore{err: errTooLarge}
 		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Minute}, store.getMany).CountDistinct()

@@ -31,7 +31,7 @@ func quick[K comparable, I any](t *testing.T, keyOf func(I) K, weigh func(I) int
 	return f
 }
 
-func TestL23APanicOfAUsersFunctionIsThatSubmitsError(t *testing.T) {
+func TestContainedPanics_OneInAUsersFunctionIsThatSubmitsError(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := quick(t,
 			func(input string) string {
@@ -62,7 +62,7 @@ func TestL23APanicOfAUsersFunctionIsThatSubmitsError(t *testing.T) {
 	})
 }
 
-func TestL23Weights(t *testing.T) {
+func TestContainedPanics_Weights(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		for weight, want := range map[int]error{
 			-1:          ferry.ErrWeight,
@@ -89,7 +89,7 @@ func TestL23Weights(t *testing.T) {
 	})
 }
 
-func TestL23AnInputHeavierThanABatch(t *testing.T) {
+func TestContainedPanics_AnInputHeavierThanABatch(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxWeight: 3})
 		p.submit("a*4").wantNotSent(t, ferry.ErrWeight)
@@ -99,7 +99,7 @@ func TestL23AnInputHeavierThanABatch(t *testing.T) {
 	})
 }
 
-func TestL20AWrongNumberOfAnswers(t *testing.T) {
+func TestOneResult_AWrongNumberOfAnswers(t *testing.T) {
 	tests := []struct {
 		name string
 		outs []string
@@ -131,7 +131,7 @@ func TestL20AWrongNumberOfAnswers(t *testing.T) {
 	}
 }
 
-func TestL20AnErrorIsTheErrorAlsoWithAnswers(t *testing.T) {
+func TestOneResult_AnErrorIsTheErrorAlsoWithAnswers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		tk := p.submit("a1")
@@ -143,7 +143,7 @@ func TestL20AnErrorIsTheErrorAlsoWithAnswers(t *testing.T) {
 	})
 }
 
-func TestL20AFailureIsEveryCallersOfItsBatchAndNobodyElses(t *testing.T) {
+func TestOneResult_AFailureIsEveryCallersOfItsBatchAndNobodyElses(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0")
@@ -160,7 +160,7 @@ func TestL20AFailureIsEveryCallersOfItsBatchAndNobodyElses(t *testing.T) {
 	})
 }
 
-func TestL23APanicInTheCallHasValueAndStack(t *testing.T) {
+func TestContainedPanics_OneInTheCallHasValueAndStack(t *testing.T) {
 	tests := []struct {
 		name  string
 		value any
@@ -193,7 +193,7 @@ func TestL23APanicInTheCallHasValueAndStack(t *testing.T) {
 	}
 }
 
-func TestL23GoexitInTheCall(t *testing.T) {
+func TestContainedPanics_GoexitInTheCall(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		for range 3 { // Three times, to notice if a slot or a goroutine is lost each time.
@@ -250,7 +250,7 @@ func TestAnErrorThatPanicsLeavesTheOutcomeUnknown(t *testing.T) {
 	})
 }
 
-func TestL23GoexitBesideCloseAndGrace(t *testing.T) {
+func TestContainedPanics_GoexitBesideCloseAndGrace(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{BatchTimeout: time.Second, CancelGrace: time.Second})
 		tk := p.submit("a1")
@@ -269,7 +269,7 @@ func TestL23GoexitBesideCloseAndGrace(t *testing.T) {
 
 // What NotSent returns for each kind of error is checked where these are tested. This test is about
 // errors that are wrapped, joined or nested.
-func TestL21NotSentAsksTheOutermostFerry(t *testing.T) {
+func TestCancellation_NotSentAsksTheOutermostFerry(t *testing.T) {
 	t.Parallel()
 	refused := &ferry.Error{Key: "k", Err: &ferry.BoundError{Bound: ferry.MaxQueued}}
 	tests := []struct {
@@ -293,7 +293,7 @@ func TestL21NotSentAsksTheOutermostFerry(t *testing.T) {
 	}
 }
 
-func TestL21AnInnerFerrysRefusalIsNotOurs(t *testing.T) {
+func TestCancellation_AnInnerFerrysRefusalIsNotOurs(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		inner := quick(t, func(input string) string { return input }, func(string) int { return -1 })
 		outer := ferry.PerKey(ferry.Config{}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
@@ -341,7 +341,7 @@ type nested struct {
 	input [1]struct{ any }
 }
 
-func TestL31KeysThatAreNotEqualToThemselves(t *testing.T) {
+func TestValidKeys_MustEqualThemselves(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		nan := math.NaN()
 		weightless := func(float64) int { return 0 }
@@ -357,7 +357,7 @@ func TestL31KeysThatAreNotEqualToThemselves(t *testing.T) {
 	})
 }
 
-func TestL31KeysThatCannotBeHashed(t *testing.T) {
+func TestValidKeys_MustBeHashable(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		weightless := func(any) int { return 0 }
 		unhashable := []any{[]int{1}, map[string]int{}, func() {}, struct{ s []int }{}, [1]any{[]int{}}}
@@ -381,7 +381,7 @@ func TestL31KeysThatCannotBeHashed(t *testing.T) {
 }
 
 // FlushKey may be given a key that no input can have. It must not panic with the lock held.
-func TestL31FlushKeyOfAKeyThatCannotBeUsed(t *testing.T) {
+func TestValidKeys_FlushKeyOfAKeyThatCannotBeUsed(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := quick(t, func(input any) any { return input }, func(any) int { return 0 })
 		for _, key := range []any{math.NaN(), []int{1}, [1]any{func() {}}} {

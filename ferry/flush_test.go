@@ -47,7 +47,7 @@ func (p *port) flushKey(key string) func(context.Context) error {
 	return func(ctx context.Context) error { return p.FlushKey(ctx, key) }
 }
 
-func TestL17FlushEndsLingersAndWaits(t *testing.T) {
+func TestBatchFormation_FlushEndsLingersAndWaits(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour})
 		p.submit("a1", "a2", "b1")

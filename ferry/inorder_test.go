@@ -56,7 +56,7 @@ func wantEachError(t *testing.T, got []error, want ...error) {
 	}
 }
 
-func TestL191AFailedBatchStopsOnlyItsKeyAndCall(t *testing.T) {
+func TestNoOvertaking_AFailedBatchStopsOnlyItsKeyAndCall(t *testing.T) {
 	t.Parallel()
 	for name, cfg := range map[string]ferry.Config{
 		"queued":               {MaxBatch: 1},
@@ -79,7 +79,7 @@ func TestL191AFailedBatchStopsOnlyItsKeyAndCall(t *testing.T) {
 	}
 }
 
-func TestL191ABatchFailsBeforeTheNextInputArrives(t *testing.T) {
+func TestNoOvertaking_ABatchFailsBeforeTheNextInputArrives(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		slowKeyOf := func(input string) string {
 			time.Sleep(time.Second)
@@ -96,7 +96,7 @@ func TestL191ABatchFailsBeforeTheNextInputArrives(t *testing.T) {
 	})
 }
 
-func TestL191LaterPartsOfASplitBatchAreSkipped(t *testing.T) {
+func TestNoOvertaking_LaterPartsOfASplitBatchAreSkipped(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxBatch: 4})
 		p.submit("a0")
@@ -115,7 +115,7 @@ func TestL191LaterPartsOfASplitBatchAreSkipped(t *testing.T) {
 	})
 }
 
-func TestL191InputErrorsStopOnlyTheCallWhoseInputFailed(t *testing.T) {
+func TestNoOvertaking_InputErrorsStopOnlyTheCallWhoseInputFailed(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxBatch: 2})
 		p.submit("a0", "a1")
@@ -131,7 +131,7 @@ func TestL191InputErrorsStopOnlyTheCallWhoseInputFailed(t *testing.T) {
 	})
 }
 
-func TestL191ARefusedInputStopsOnlyLaterOnes(t *testing.T) {
+func TestNoOvertaking_ARefusedInputStopsOnlyLaterOnes(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxQueuedWeight: 5})
 		p.submit("b0")
@@ -142,7 +142,7 @@ func TestL191ARefusedInputStopsOnlyLaterOnes(t *testing.T) {
 	})
 }
 
-func TestL191InputsThatCannotBeDescribed(t *testing.T) {
+func TestNoOvertaking_InputsThatCannotBeDescribed(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		oddKeyOf := func(input any) any {
 			switch input {
@@ -173,7 +173,7 @@ func TestL191InputsThatCannotBeDescribed(t *testing.T) {
 }
 
 // The batch returns while the ferry is still finding out whether its input is committed.
-func TestL191AnOverdueBatchStopsItsKeyUnlessItHasCommitted(t *testing.T) {
+func TestNoOvertaking_AnOverdueBatchStopsItsKeyUnlessItHasCommitted(t *testing.T) {
 	t.Parallel()
 	for name, committed := range map[string]bool{"committed": true, "unknown": false} {
 		assert.RunInBubble(t, name, func(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-func TestL171EachInputGetsItsOwnError(t *testing.T) {
+func TestErrorsOfSingleInputs_EachGetsItsOwn(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var log logged
 		calls := 0
@@ -38,7 +38,7 @@ func TestL171EachInputGetsItsOwnError(t *testing.T) {
 }
 
 // Each case gives what a call returns for the inputs 1 and 2, and what their callers get.
-func TestL171ResultsThatCannotBeMatchedFailTheBatch(t *testing.T) {
+func TestErrorsOfSingleInputs_ResultsThatCannotBeMatchedFailTheBatch(t *testing.T) {
 	t.Parallel()
 	second := ferry.InputErrors{nil, errBoom}
 	tests := map[string]struct {
@@ -96,7 +96,7 @@ func TestL171ResultsThatCannotBeMatchedFailTheBatch(t *testing.T) {
 }
 
 // Otherwise the input that has failed would be reported as missing.
-func TestL171ALookupThatReordersItsInputsGetsNoWrongAnswer(t *testing.T) {
+func TestErrorsOfSingleInputs_ALookupThatReordersItsInputsGetsNoWrongAnswer(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := ferry.Lookup(ferry.Config{}, func(_ context.Context, inputs []int) (map[int]int, error) {
 			slices.Sort(inputs)
@@ -112,7 +112,7 @@ func TestL171ALookupThatReordersItsInputsGetsNoWrongAnswer(t *testing.T) {
 	})
 }
 
-func TestL171ARetryLoopDoesNotRepeatWrittenInputs(t *testing.T) {
+func TestErrorsOfSingleInputs_ARetryLoopDoesNotRepeatWrittenInputs(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		attempts := 0
 		write := func(context.Context) (int, error) {
@@ -128,7 +128,7 @@ func TestL171ARetryLoopDoesNotRepeatWrittenInputs(t *testing.T) {
 	})
 }
 
-func TestL171DuplicatesShareAnErrorThatComesWithoutAMap(t *testing.T) {
+func TestErrorsOfSingleInputs_DuplicatesShareAnErrorThatComesWithoutAMap(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := ferry.Lookup(ferry.Config{}, func(context.Context, []int) (map[int]int, error) {
 			return nil, ferry.InputErrors{errBoom, errTooLarge}
@@ -143,8 +143,9 @@ func TestL171DuplicatesShareAnErrorThatComesWithoutAMap(t *testing.T) {
 	})
 }
 
-// L88: after a timeout, batches have two inputs. Each case gives the result of the next call, which is full or not.
-func TestL171ABatchWithSomeOutputsRaisesTheLimit(t *testing.T) {
+// Law ShrinkingBatches: after a timeout, batches have two inputs. Each case gives the result of the next call,
+// which is full or not.
+func TestErrorsOfSingleInputs_ABatchWithSomeOutputsRaisesTheLimit(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		errs ferry.InputErrors

@@ -56,7 +56,7 @@ func upTo(n int) []int {
 	return inputs
 }
 
-func TestL136InputsCollectWhileAllSlotsAreBusy(t *testing.T) {
+func TestKeylessBatches_InputsCollectWhileAllSlotsAreBusy(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Keyless(ferry.Config{MaxInFlight: 2}, r.call)
@@ -69,7 +69,7 @@ func TestL136InputsCollectWhileAllSlotsAreBusy(t *testing.T) {
 }
 
 // With the defaults, one key could queue only a quarter of these inputs.
-func TestL136SubmitAllFillsEverySlot(t *testing.T) {
+func TestKeylessBatches_SubmitAllFillsEverySlot(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Keyless(ferry.Config{}, r.call)

@@ -17,7 +17,7 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
-func TestL17ALingerStartsWithTheFirstInput(t *testing.T) {
+func TestBatchFormation_ALingerStartsWithTheFirstInput(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		p.submit("a1")
@@ -35,7 +35,7 @@ func TestL17ALingerStartsWithTheFirstInput(t *testing.T) {
 	})
 }
 
-func TestL17ALingerOfABatchFormedDuringACallStartsWhenTheCallEnds(t *testing.T) {
+func TestBatchFormation_ALingerOfABatchFormedDuringACallStartsWhenTheCallEnds(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		p.submit("a1")
@@ -53,7 +53,7 @@ func TestL17ALingerOfABatchFormedDuringACallStartsWhenTheCallEnds(t *testing.T) 
 	})
 }
 
-func TestL17WhatHasWaitedAsLongDoesNotLinger(t *testing.T) {
+func TestBatchFormation_WhatHasWaitedAsLongDoesNotLinger(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		p.submit("a1")
@@ -67,7 +67,7 @@ func TestL17WhatHasWaitedAsLongDoesNotLinger(t *testing.T) {
 	})
 }
 
-func TestL17AFullBatchEndsItsLinger(t *testing.T) {
+func TestBatchFormation_AFullBatchEndsItsLinger(t *testing.T) {
 	for name, inputs := range map[string][]string{
 		"count":                       {"a1", "a2", "a3"},
 		"weight":                      {"a1*4", "a2*6"},
@@ -91,7 +91,7 @@ func TestL17AFullBatchEndsItsLinger(t *testing.T) {
 	}
 }
 
-func TestL17AReachedBoundEndsTheLingersOfWhatItCounts(t *testing.T) {
+func TestBatchFormation_AReachedBoundEndsTheLingersOfWhatItCounts(t *testing.T) {
 	tests := []struct {
 		name   string
 		cfg    ferry.Config
@@ -145,7 +145,7 @@ func (p *port) wantSent(want []string) {
 }
 
 // The bound stays reached for as long as an input waits for room, so nothing lingers.
-func TestL17NothingLingersWhileOneWaitsForSharedRoom(t *testing.T) {
+func TestBatchFormation_NothingLingersWhileOneWaitsForSharedRoom(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxInFlight: 1, MaxQueuedWeight: 10, Overflow: ferry.Wait})
 		p.submit("a1*10")
@@ -165,7 +165,7 @@ func TestL17NothingLingersWhileOneWaitsForSharedRoom(t *testing.T) {
 	})
 }
 
-func TestL17CloseEndsAllLingers(t *testing.T) {
+func TestBatchFormation_CloseEndsAllLingers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 2})
 		p.submit("a1", "b1", "c1", "c2", "c3", "c4", "c5")
@@ -185,7 +185,7 @@ func TestL17CloseEndsAllLingers(t *testing.T) {
 	})
 }
 
-func TestL17InputsThatArriveWhileTheLaneWaitsForItsSlotJoinItsBatch(t *testing.T) {
+func TestBatchFormation_InputsThatArriveWhileTheLaneWaitsForItsSlotJoinItsBatch(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second, MaxInFlight: 1})
 		p.submit("z1")
@@ -201,7 +201,7 @@ func TestL17InputsThatArriveWhileTheLaneWaitsForItsSlotJoinItsBatch(t *testing.T
 	})
 }
 
-func TestL17AWithdrawnInputTakesItsLingerAlong(t *testing.T) {
+func TestBatchFormation_AWithdrawnInputTakesItsLingerAlong(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		alone := p.submit("a1")
@@ -228,7 +228,7 @@ func TestL17AWithdrawnInputTakesItsLingerAlong(t *testing.T) {
 
 // A batch that is full before its linger ends must not leave a timer behind that cuts the next
 // linger short.
-func TestL17AnEndedLingerDoesNotCutTheNextShort(t *testing.T) {
+func TestBatchFormation_AnEndedLingerDoesNotCutTheNextShort(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second, MaxBatch: 2})
 		p.submit("a1")
@@ -245,7 +245,7 @@ func TestL17AnEndedLingerDoesNotCutTheNextShort(t *testing.T) {
 	})
 }
 
-func TestL17LingersOfManyLanesEndEachAtItsTime(t *testing.T) {
+func TestBatchFormation_LingersOfManyLanesEndEachAtItsTime(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		for _, key := range []string{"a", "b", "c"} {
@@ -266,7 +266,7 @@ func TestL17LingersOfManyLanesEndEachAtItsTime(t *testing.T) {
 
 // If one event ends several lingers, the lanes are served in the order in which these began, with
 // the lane that ended them last.
-func TestL18LingersThatEndTogetherKeepTheirOrder(t *testing.T) {
+func TestFairDispatch_LingersThatEndTogetherKeepTheirOrder(t *testing.T) {
 	for name, end := range map[string]func(p *port){
 		"bound":       func(p *port) { p.submit("g1*7") },
 		"no room":     func(p *port) { p.submit("g1*9") },
@@ -292,8 +292,8 @@ func TestL18LingersThatEndTogetherKeepTheirOrder(t *testing.T) {
 	}
 }
 
-// L17: the first input is held up on its way to the queue, here by the weighing of the second.
-func TestL17TheLingerBeginsInTheQueue(t *testing.T) {
+// The first input is held up on its way to the queue, here by the weighing of the second.
+func TestBatchFormation_TheLingerBeginsInTheQueue(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		weighSlowly := func(seconds int) int {

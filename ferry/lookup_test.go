@@ -16,7 +16,7 @@ import (
 )
 
 // The store has a value for each even number, and rejects a call with a negative one.
-func TestL137EachCallerGetsTheResultOfItsInput(t *testing.T) {
+func TestLookups_EachCallerGetsTheResultOfItsInput(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		inputs := rapid.SliceOf(rapid.IntRange(-2, 9)).Draw(t, "inputs")
@@ -77,7 +77,7 @@ func TestLookupSplitsAtTheInputThatTheCallNames(t *testing.T) {
 	})
 }
 
-func TestL137AnInputNeverJoinsARunningCall(t *testing.T) {
+func TestLookups_AnInputNeverJoinsARunningCall(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		version := 0
 		f := ferry.Lookup(ferry.Config{MaxInFlight: 1}, func(context.Context, []string) (map[string]int, error) {

@@ -455,7 +455,7 @@ func (m *model) settle(c *modelCall, want string) {
 	}
 }
 
-// resize is L88. It is called before c is settled by its return.
+// resize implements law ShrinkingBatches. It is called before c is settled by its return.
 // ok says that some input has an output, and failed that some input has none.
 func (m *model) resize(c *modelCall, ok, failed, deserted bool) {
 	key, size, took, timeout := c.trip.key, m.count(c.parcels), m.now.Sub(c.start), m.cfg.BatchTimeout
@@ -1089,15 +1089,16 @@ func drawConfig(t *rapid.T) ferry.Config {
 	}
 }
 
-// TestModel checks the laws that can be seen in the history of one ferry: L16 to L22 and L24.
+// TestModel checks what can be seen in the history of one ferry: laws PerKeyOrder, BatchFormation,
+// FairDispatch, ExactLimits, OneResult, Cancellation, BatchDeadline and GracefulClose.
 func TestModel(t *testing.T) { checkModel(t, form{}) }
 
-// The same for the other forms: L136 and L138.
+// The same for the other forms: laws KeylessBatches and OrderByRank.
 func TestKeylessModel(t *testing.T)       { checkModel(t, form{keyless: true}) }
 func TestRankedModel(t *testing.T)        { checkModel(t, form{ranked: true}) }
 func TestRankedKeylessModel(t *testing.T) { checkModel(t, form{keyless: true, ranked: true}) }
 
-// And for lookups: L137.
+// And for lookups: law Lookups.
 func TestLookupModel(t *testing.T) { checkModel(t, form{keyless: true, lookup: true}) }
 func TestDistinctLookupModel(t *testing.T) {
 	checkModel(t, form{keyless: true, lookup: true, distinct: true})

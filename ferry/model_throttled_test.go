@@ -11,9 +11,9 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// L195: the window changes when calls start, and nothing else.
-func TestL195ThrottledModel(t *testing.T) { checkModel(t, form{throttled: true}) }
-func TestL195ThrottledKeylessModel(t *testing.T) {
+// The window changes when calls start, and nothing else.
+func TestThrottlingOnlyDelays_Model(t *testing.T) { checkModel(t, form{throttled: true}) }
+func TestThrottlingOnlyDelays_KeylessModel(t *testing.T) {
 	checkModel(t, form{throttled: true, keyless: true})
 }
 

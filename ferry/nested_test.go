@@ -37,7 +37,7 @@ func (c countingContext) Value(key any) any {
 }
 
 // The last of three loaders fails for one input. That error must reach only its own caller.
-func TestL170NestedLoadersHaveALinearCost(t *testing.T) {
+func TestPoisonAcrossKeys_NestedLoadersHaveALinearCost(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		const size = 256
 		store := &pickyStore{err: errTooLarge}
@@ -112,7 +112,7 @@ func TestLoadersThatUseEachOther(t *testing.T) {
 }
 
 // The second loader's batch has a caller from inside the first, and one whose input needs the first.
-func TestL170ANeighbourInsideAnotherLoaderFailsNoLookup(t *testing.T) {
+func TestPoisonAcrossKeys_ANeighbourInsideAnotherLoaderFailsNoLookup(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		pair := mutualLoaders(ferry.Config{Linger: 100 * ms})
 

@@ -118,7 +118,7 @@ func TestObserverIsToldOfRefusals(t *testing.T) {
 	})
 }
 
-func TestL23APanicOfTheObserverChangesNothing(t *testing.T) {
+func TestContainedPanics_OneInTheObserverChangesNothing(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var told atomic.Int32
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxQueued: 1, Observer: ferry.Observer{
@@ -171,7 +171,7 @@ func TestObserverThatAnswersNoContext(t *testing.T) {
 	})
 }
 
-func TestL26NoLockIsHeldWhileUserCodeRuns(t *testing.T) {
+func TestUnlockedCallbacks_NoLockIsHeldWhileUserCodeRuns(t *testing.T) {
 	for name, overflow := range map[string]ferry.Overflow{"Reject": ferry.Reject, "WaitUpTo": ferry.WaitUpTo(20 * time.Millisecond)} {
 		t.Run(name, func(t *testing.T) { assert.InBubble(t, func(t *testing.T) { visitEverywhere(t, overflow) }) })
 	}
@@ -234,7 +234,7 @@ func visitEverywhere(t *testing.T, overflow ferry.Overflow) {
 	assert.NoError(t, f.Close(context.Background()))
 }
 
-func TestL27ASubmitFromInsideItsCallIsRefused(t *testing.T) {
+func TestNoSelfDeadlock_ASubmitFromInsideItsCallIsRefused(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var f, through *ferry.Ferry[string, string, string]
 		through = ferry.PerKey(ferry.Config{}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {

@@ -16,7 +16,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-func TestL16AndL17ArrivalsDuringABatchFormTheNext(t *testing.T) {
+// This also checks law BatchFormation.
+func TestPerKeyOrder_ArrivalsDuringABatchFormTheNext(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		first := p.submit("a1")
@@ -31,7 +32,7 @@ func TestL16AndL17ArrivalsDuringABatchFormTheNext(t *testing.T) {
 	})
 }
 
-func TestL16AFailedBatchDoesNotStopTheLane(t *testing.T) {
+func TestPerKeyOrder_AFailedBatchDoesNotStopTheLane(t *testing.T) {
 	boom := errors.New("boom")
 	fail := func() ([]string, error) { return nil, boom }
 	for name, answer := range map[string]func() ([]string, error){
@@ -56,7 +57,7 @@ func TestL16AFailedBatchDoesNotStopTheLane(t *testing.T) {
 	}
 }
 
-func TestL16ALaneRemadeIsTheSameLane(t *testing.T) {
+func TestPerKeyOrder_ALaneRemadeIsTheSameLane(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		for i := range 5 {
@@ -69,7 +70,7 @@ func TestL16ALaneRemadeIsTheSameLane(t *testing.T) {
 }
 
 // Here the lane is forgotten and made again all the time, while callers come and leave.
-func TestL16OneBatchOfAKeyWhileLanesAreRemadeAndCallersLeave(t *testing.T) {
+func TestPerKeyOrder_OneBatchOfAKeyWhileLanesAreRemadeAndCallersLeave(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
 	out, calls := map[int]int{}, 0
@@ -107,7 +108,7 @@ func TestL16OneBatchOfAKeyWhileLanesAreRemadeAndCallersLeave(t *testing.T) {
 	}
 }
 
-func TestL16OrderOfAcceptanceUnderConcurrency(t *testing.T) {
+func TestPerKeyOrder_UnderConcurrency(t *testing.T) {
 	t.Parallel()
 	// Each caller submits one input after the other, so the call must see the inputs of a key and a
 	// caller in that order.
@@ -151,7 +152,7 @@ func TestL16OrderOfAcceptanceUnderConcurrency(t *testing.T) {
 	}
 }
 
-func TestL18NeverMoreThanMaxInFlightAndReadyLanesInTheirOrder(t *testing.T) {
+func TestFairDispatch_NeverMoreThanMaxInFlightAndReadyLanesInTheirOrder(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 2})
 		p.submit("a1", "b1", "c1", "d1", "e1")
@@ -167,7 +168,7 @@ func TestL18NeverMoreThanMaxInFlightAndReadyLanesInTheirOrder(t *testing.T) {
 	})
 }
 
-func TestL18AllSlotsAreUsed(t *testing.T) {
+func TestFairDispatch_AllSlotsAreUsed(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 4})
 		p.submit("a1")
@@ -188,7 +189,7 @@ func TestL18AllSlotsAreUsed(t *testing.T) {
 	})
 }
 
-func TestL18ABatchIsClosedWhenItsSlotIsGranted(t *testing.T) {
+func TestFairDispatch_ABatchIsClosedWhenItsSlotIsGranted(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("a1", "b1", "c1", "b2", "b3")
@@ -202,7 +203,7 @@ func TestL18ABatchIsClosedWhenItsSlotIsGranted(t *testing.T) {
 	})
 }
 
-func TestL18TheSlotGoesBackAfterEveryBatch(t *testing.T) {
+func TestFairDispatch_TheSlotGoesBackAfterEveryBatch(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1, MaxBatch: 1})
 		p.submit(many("h", 5)...) // A hot key always has more to send, but does not get more turns.
@@ -216,7 +217,7 @@ func TestL18TheSlotGoesBackAfterEveryBatch(t *testing.T) {
 }
 
 // Beside keys with much to send, a key with one input does not wait for all of them.
-func TestL18ASingleInputPassesEverySecondTurn(t *testing.T) {
+func TestFairDispatch_ASingleInputPassesEverySecondTurn(t *testing.T) {
 	tests := []struct {
 		name  string
 		slots int
@@ -243,7 +244,7 @@ func TestL18ASingleInputPassesEverySecondTurn(t *testing.T) {
 }
 
 // The key of a paused call, and that of a batch sent again in parts, have had their turn.
-func TestL18PausedCallsAndPartsPassNobody(t *testing.T) {
+func TestFairDispatch_PausedCallsAndPartsPassNobody(t *testing.T) {
 	assert.RunInBubble(t, "a call after a pause", func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("a1")
@@ -277,7 +278,7 @@ func (p *port) landAllOnce() {
 	p.land(p.keysOut()...)
 }
 
-func TestL17ManyKeysAreIndependent(t *testing.T) {
+func TestBatchFormation_ManyKeysAreIndependent(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		slow, quick := p.submit("a1"), p.submit("b1")
@@ -292,7 +293,7 @@ func TestL17ManyKeysAreIndependent(t *testing.T) {
 	})
 }
 
-// L19: no batch has more inputs than MaxBatch, or weighs more than MaxWeight.
+// Law ExactLimits: no batch has more inputs than MaxBatch, or weighs more than MaxWeight.
 func TestMaxBatchByCountAndByWeight(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxBatch: 3, MaxWeight: 10})
@@ -404,7 +405,7 @@ func (a asked) Err() error {
 
 // A slot may become free while the inputs of one SubmitAll are taken back. What is sent then is
 // what came first.
-func TestL21SubmitAllLeavesFromTheLastToTheFirst(t *testing.T) {
+func TestCancellation_SubmitAllLeavesFromTheLastToTheFirst(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 1})
 		p.submit("z0")

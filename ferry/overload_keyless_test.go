@@ -32,7 +32,7 @@ func openForm(form string) (traffic.Submit, func(context.Context) error) {
 }
 
 // Most callers wait for 5 s, and some for 30 s.
-func TestL136PatientCallersDoNotLowerTheGoodput(t *testing.T) {
+func TestKeylessBatches_PatientCallersDoNotLowerTheGoodput(t *testing.T) {
 	t.Parallel()
 	shares := []int{20, 100, 3}
 	if testing.Short() {
@@ -61,7 +61,7 @@ func TestL136PatientCallersDoNotLowerTheGoodput(t *testing.T) {
 }
 
 // Of six queued inputs, the second is about to miss its deadline.
-func TestL136ABatchHasThePatientInputsAndThenTheNewest(t *testing.T) {
+func TestKeylessBatches_ABatchHasThePatientInputsAndThenTheNewest(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, MaxBatch: 3}, r.call)

@@ -37,8 +37,8 @@ func logOfBatches(t *testing.T, attempts func(context.Context)) string {
 	return log.String()
 }
 
-// L134: each batch succeeds after three retries, which all have the same error.
-func TestL134WhichRetriesMayBeThrottles(t *testing.T) {
+// Each batch succeeds after three retries, which all have the same error.
+func TestWasteIsReported_WhichRetriesMayBeThrottles(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		err     error
@@ -71,8 +71,8 @@ func TestL134WhichRetriesMayBeThrottles(t *testing.T) {
 	}
 }
 
-// L134: each batch succeeds after retries with these errors.
-func TestL134OnlyKnownThrottlesAreCalledThrottles(t *testing.T) {
+// Each batch succeeds after retries with these errors.
+func TestWasteIsReported_OnlyKnownThrottlesAreCalledThrottles(t *testing.T) {
 	t.Parallel()
 	const (
 		fail      = `msg="wasted work: most attempts fail" failed=18 succeeded=6 advice="possible causes are conflicts, a node that is down, and a quota`
@@ -106,8 +106,8 @@ func TestL134OnlyKnownThrottlesAreCalledThrottles(t *testing.T) {
 	}
 }
 
-// L134: throttle.Retry returns a driver's throttles without resending them, and the pipeline retries those.
-func TestL134RetryVouchesForADriversThrottles(t *testing.T) {
+// throttle.Retry returns a driver's throttles without resending them, and the pipeline retries those.
+func TestWasteIsReported_RetryVouchesForADriversThrottles(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		log := logOfBatches(t, func(ctx context.Context) {
 			progress, _ := callctx.CallProgressOf(ctx)

@@ -20,8 +20,8 @@ type slowDown struct{ error }
 
 func (slowDown) RetryAfter() time.Duration { return time.Second }
 
-// L134: each call makes three attempts, which all fail with the same error.
-func TestL134ThrottledAttemptsAreCounted(t *testing.T) {
+// Each call makes three attempts, which all fail with the same error.
+func TestWasteIsReported_ThrottledAttemptsAreCounted(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		err  error
@@ -51,8 +51,8 @@ func TestL134ThrottledAttemptsAreCounted(t *testing.T) {
 	}
 }
 
-// L134: a batch ends every second for 35 s, which makes three whole periods.
-func TestL134WasteIsLoggedOnlyIfItPrevails(t *testing.T) {
+// A batch ends every second for 35 s, which makes three whole periods.
+func TestWasteIsReported_OnlyIfItPrevails(t *testing.T) {
 	t.Parallel()
 	const (
 		throttled = `msg="wasted work: most attempts are throttled" throttled=12 succeeded=6 advice="if the store has a quota, put a rate limiter`
@@ -93,8 +93,8 @@ func TestL134WasteIsLoggedOnlyIfItPrevails(t *testing.T) {
 	}
 }
 
-// L134: the load stays far below the store's capacity, while the store or a part of it is down.
-func TestL134AnOutageGetsNoAdvice(t *testing.T) {
+// The load stays far below the store's capacity, while the store or a part of it is down.
+func TestWasteIsReported_AnOutageGetsNoAdvice(t *testing.T) {
 	t.Parallel()
 	between := func(from, until time.Duration) func(string, int, time.Duration) bool {
 		return func(_ string, _ int, age time.Duration) bool { return from <= age && age < until }
@@ -123,8 +123,8 @@ func TestL134AnOutageGetsNoAdvice(t *testing.T) {
 	}
 }
 
-// L134: a store hangs for 24 s, and then answers the calls of callers that have left long ago.
-func TestL134AStoreThatHasHungGetsNoAdvice(t *testing.T) {
+// A store hangs for 24 s, and then answers the calls of callers that have left long ago.
+func TestWasteIsReported_AStoreThatHasHungGetsNoAdvice(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var log logged
 		back := time.Now().Add(24 * time.Second)
@@ -142,8 +142,8 @@ func TestL134AStoreThatHasHungGetsNoAdvice(t *testing.T) {
 	})
 }
 
-// L134: the store serves every third read and no commit, as under a quota that the reads have used up.
-func TestL134AQuotaIsReportedAlthoughNoBatchSucceeds(t *testing.T) {
+// The store serves every third read and no commit, as under a quota that the reads have used up.
+func TestWasteIsReported_AQuotaIsReportedAlthoughNoBatchSucceeds(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var reads atomic.Int64
 		isThrottled := func(request string, _ int, _ time.Duration) bool { return request == "commit" || reads.Add(1)%3 != 0 }
@@ -156,8 +156,8 @@ func TestL134AQuotaIsReportedAlthoughNoBatchSucceeds(t *testing.T) {
 	})
 }
 
-// L134: the first batch begins a period. The others end in its second half, and a healthy one ends it.
-func TestL134TheThresholdsOfWaste(t *testing.T) {
+// The first batch begins a period. The others end in its second half, and a healthy one ends it.
+func TestWasteIsReported_Thresholds(t *testing.T) {
 	t.Parallel()
 	throttled := func(batches, attempts int) []ferry.Batch {
 		return slices.Repeat([]ferry.Batch{{Size: 1, Throttled: attempts}}, batches)

@@ -14,7 +14,7 @@ func split(culprit int) func() ([]string, error) {
 	return func() ([]string, error) { return nil, &divisible{culprit} }
 }
 
-func TestL34PartsAroundTheCulprit(t *testing.T) {
+func TestPoisonIsolation_PartsAroundTheCulprit(t *testing.T) {
 	for name, tt := range map[string]struct {
 		culprit int
 		want    []string
@@ -37,7 +37,7 @@ func TestL34PartsAroundTheCulprit(t *testing.T) {
 }
 
 // A flush attached to an input whose caller has left waits for what was before that input.
-func TestL34AFlushAndCallersWhoHaveLeft(t *testing.T) {
+func TestPoisonIsolation_AFlushAndCallersWhoHaveLeft(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0")
@@ -69,7 +69,7 @@ func TestL34AFlushAndCallersWhoHaveLeft(t *testing.T) {
 }
 
 // After a split the lane lingers as before, until its batch is full or the ferry is.
-func TestL34LingersAfterASplit(t *testing.T) {
+func TestPoisonIsolation_LingersAfterASplit(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxWeight: 10})
 		p.submit("a1*5", "a2*5")
@@ -86,7 +86,7 @@ func TestL34LingersAfterASplit(t *testing.T) {
 }
 
 // The lane counts what it holds while parts come and go: another input is queued all the time.
-func TestL34ALaneBehindASplitStillLingers(t *testing.T) {
+func TestPoisonIsolation_ALaneBehindASplitStillLingers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxWeight: 10})
 		p.submit("a1*5", "a2*5")
@@ -109,7 +109,7 @@ func TestL34ALaneBehindASplitStillLingers(t *testing.T) {
 	})
 }
 
-func TestL34PartsTakeRoom(t *testing.T) {
+func TestPoisonIsolation_PartsTakeRoom(t *testing.T) {
 	for name, tt := range map[string]struct {
 		room int
 		out  []string

@@ -22,8 +22,8 @@ func pausing(t *testing.T, cfg ferry.Config, call func(ctx context.Context, key 
 	return f
 }
 
-// L38: a call that pauses holds no slot, and takes its turn when it goes on.
-func TestL38APauseGivesTheSlotAway(t *testing.T) {
+// A call that pauses holds no slot, and takes its turn when it goes on.
+func TestBackoffFreesSlots_APauseGivesTheSlotAway(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var order []string
 		var mu sync.Mutex
@@ -82,9 +82,9 @@ func join(all []string) (s string) {
 	return s
 }
 
-// L38: calls that hold something that others need keep their slots. Otherwise all would wait for
+// Calls that hold something that others need keep their slots. Otherwise all would wait for
 // one another.
-func TestL38HoldingKeepsTheSlot(t *testing.T) {
+func TestBackoffFreesSlots_HoldingKeepsTheSlot(t *testing.T) {
 	t.Parallel()
 	for name, holding := range map[string]bool{"holding": true, "not holding": false} {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -124,8 +124,8 @@ func TestL38HoldingKeepsTheSlot(t *testing.T) {
 	}
 }
 
-// L38: no more calls pause than Config.MaxPausing. One more fails, with its last failure.
-func TestL38TooManyPauses(t *testing.T) {
+// No more calls pause than Config.MaxPausing. One more fails, with its last failure.
+func TestBackoffFreesSlots_TooManyPauses(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := pausing(t, ferry.Config{MaxPausing: 1}, func(ctx context.Context, key string) error {
 			_, err := schedule.RetryFailures[error](ctx, schedule.Spaced(time.Second), func(context.Context) (int, error) {
@@ -141,9 +141,9 @@ func TestL38TooManyPauses(t *testing.T) {
 	})
 }
 
-// L38: a call of several goroutines has one slot. The first that pauses gives it away, and the
+// A call of several goroutines has one slot. The first that pauses gives it away, and the
 // first that goes on takes it again.
-func TestL38ACallOfSeveralGoroutines(t *testing.T) {
+func TestBackoffFreesSlots_ACallOfSeveralGoroutines(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := pausing(t, ferry.Config{MaxInFlight: 1}, func(ctx context.Context, key string) error {
 			if key != "a" {

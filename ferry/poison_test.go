@@ -78,7 +78,7 @@ func (s sharedRequests) write(ctx context.Context, key, _, next int) (int, error
 	return next, assert.Err(s.writes.Submit(ctx, key))
 }
 
-func TestL170APipelineFailsOnlyForThePoisonKey(t *testing.T) {
+func TestPoisonAcrossKeys_APipelineFailsOnlyForThePoisonKey(t *testing.T) {
 	t.Parallel()
 	same := func(key int) int { return key }
 	count := func(n, _ int) (int, int, bool) { return n + 1, n, true }
@@ -119,7 +119,7 @@ func (e maybeWritten) Unwrap() error  { return e.error }
 func (maybeWritten) NotWritten() bool { return false }
 
 // A write is repeated only if the error says that the whole batch was not written. A lookup can always be repeated.
-func TestL170WhichErrorsSplitABatch(t *testing.T) {
+func TestPoisonAcrossKeys_WhichErrorsSplitABatch(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		err             error
@@ -162,7 +162,7 @@ func TestL170WhichErrorsSplitABatch(t *testing.T) {
 }
 
 // The function writes in chunks of two, and returns the outputs so far with the store's error.
-func TestL170EarlierChunksAreNotWrittenAgain(t *testing.T) {
+func TestPoisonAcrossKeys_EarlierChunksAreNotWrittenAgain(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct{ inputs, written []int }{
 		"the last chunk is rejected":  {[]int{1, 2, 3, 4, poison}, []int{1, 2, 3, 4}},
@@ -192,7 +192,7 @@ func TestL170EarlierChunksAreNotWrittenAgain(t *testing.T) {
 	}
 }
 
-func TestL170OnlyPartialOutputsPreventASplit(t *testing.T) {
+func TestPoisonAcrossKeys_OnlyPartialOutputsPreventASplit(t *testing.T) {
 	t.Parallel()
 	inputs := []int{1, 2, poison, 4}
 	tests := map[string]struct {
@@ -225,7 +225,7 @@ func TestL170OnlyPartialOutputsPreventASplit(t *testing.T) {
 	}
 }
 
-func TestL170DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
+func TestPoisonAcrossKeys_DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var inputs []int
 		for key := range 64 {
@@ -243,7 +243,7 @@ func TestL170DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
 }
 
 // The inner lookup cannot split its single input. That must not keep the outer one from splitting.
-func TestL170ALookupSplitsForTheErrorOfAnother(t *testing.T) {
+func TestPoisonAcrossKeys_ALookupSplitsForTheErrorOfAnother(t *testing.T) {
 	t.Parallel()
 	for name, err := range map[string]error{"permanent": errTooLarge, "divisible too": splittable{errTooLarge}} {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -268,7 +268,7 @@ func (e splittable) Unwrap() error { return e.error }
 func (splittable) Divisible() bool { return true }
 
 // For five seconds, every request fails permanently, so that each batch is split into single inputs.
-func TestL170ALookupRecoversFromSplittingEverything(t *testing.T) {
+func TestPoisonAcrossKeys_ALookupRecoversFromSplittingEverything(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		began := time.Now()
 		f := ferry.Lookup(ferry.Config{MaxInFlight: 2, MaxBatch: 100}, func(_ context.Context, keys []int) (map[int]int, error) {
@@ -289,7 +289,7 @@ func TestL170ALookupRecoversFromSplittingEverything(t *testing.T) {
 	})
 }
 
-func TestL170AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
+func TestPoisonAcrossKeys_AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var divisible []bool
 		observer := ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, err error) {

@@ -9,8 +9,8 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-// L10: if a call does not return in time, its callers get what it has told before.
-func TestL10WhatACallHasToldIsTheAnswer(t *testing.T) {
+// If a call does not return in time, its callers get what it has told before.
+func TestCommitDecides_WhatACallHasToldIsTheAnswer(t *testing.T) {
 	for name, tt := range map[string]struct {
 		told any
 		want map[string]string // the others are told that the outcome is unknown

@@ -19,7 +19,7 @@ func openRanked(t *testing.T, cfg ferry.Config) *port {
 	return p
 }
 
-func TestL138QueuedInputsAreSentByRank(t *testing.T) {
+func TestOrderByRank_QueuedInputs(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{MaxBatch: 3})
 
@@ -32,7 +32,7 @@ func TestL138QueuedInputsAreSentByRank(t *testing.T) {
 	})
 }
 
-func TestL138ALightInputDoesNotOvertakeALowerRank(t *testing.T) {
+func TestOrderByRank_ALightInputDoesNotOvertakeALowerRank(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{MaxWeight: 10})
 
@@ -43,7 +43,7 @@ func TestL138ALightInputDoesNotOvertakeALowerRank(t *testing.T) {
 	})
 }
 
-func TestL138AWithdrawnInputIsNotSent(t *testing.T) {
+func TestOrderByRank_AWithdrawnInputIsNotSent(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{})
 		p.submit("k9", "k3", "k2")
@@ -55,7 +55,7 @@ func TestL138AWithdrawnInputIsNotSent(t *testing.T) {
 	})
 }
 
-func TestL138LingerCountsFromTheOldestInput(t *testing.T) {
+func TestOrderByRank_LingerCountsFromTheOldestInput(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := openRanked(t, ferry.Config{Linger: time.Second})
 		p.submit("k9")
@@ -73,7 +73,7 @@ func TestL138LingerCountsFromTheOldestInput(t *testing.T) {
 }
 
 // Inserting these inputs into a sorted list would take 20 billion steps, and the test would time out.
-func TestL138ALargeBacklogInReverseOrder(t *testing.T) {
+func TestOrderByRank_ALargeBacklogInReverseOrder(t *testing.T) {
 	t.Parallel()
 	const backlog = 200_000
 	var sent []int

@@ -11,8 +11,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L27: a method that would wait for the call that it is called from is refused, and does no harm.
-func TestL27FlushAndCloseFromInsideACall(t *testing.T) {
+// A method that would wait for the call that it is called from is refused, and does no harm.
+func TestNoSelfDeadlock_FlushAndCloseFromInsideACall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var f *ferry.Ferry[string, string, string]
@@ -34,8 +34,8 @@ func TestL27FlushAndCloseFromInsideACall(t *testing.T) {
 	})
 }
 
-// L27: BatchEnded is still inside the call, which waits for it.
-func TestL27AnObserverIsInsideTheCall(t *testing.T) {
+// BatchEnded is still inside the call, which waits for it.
+func TestNoSelfDeadlock_AnObserverIsInsideTheCall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var f *ferry.Ferry[string, string, string]
@@ -67,9 +67,9 @@ func TestL27AnObserverIsInsideTheCall(t *testing.T) {
 	})
 }
 
-// L27: a call that would wait for itself by way of a second ferry is refused, whichever of its
+// A call that would wait for itself by way of a second ferry is refused, whichever of its
 // callers is inside the first.
-func TestL27ACycleThroughAnotherFerry(t *testing.T) {
+func TestNoSelfDeadlock_ACycleThroughAnotherFerry(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var one, two *ferry.Ferry[string, string, string]

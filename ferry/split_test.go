@@ -29,10 +29,10 @@ func (*divisible) NotWritten() bool { return true }
 func (*divisible) Divisible() bool  { return true }
 func (d *divisible) Culprit() int   { return d.culprit }
 
-// L34: an input that cannot be stored fails alone and costs only a few calls. The log is as if the
+// An input that cannot be stored fails alone and costs only a few calls. The log is as if the
 // inputs had been sent one by one. For some inputs the error tells that they are at fault, for
 // others not, and a full log takes no more.
-func TestL34PoisonFailsAlone(t *testing.T) {
+func TestPoisonIsolation_ABadInputFailsAlone(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		inputs := rapid.SliceOfN(rapid.SampledFrom([]string{"good", "good", "good", "bad", "worse"}), 1, 40).Draw(t, "inputs")
@@ -85,9 +85,9 @@ func TestL34PoisonFailsAlone(t *testing.T) {
 	})
 }
 
-// L34: observers see each part as a batch of its own. Batch.Split tells them that the callers have
+// Observers see each part as a batch of its own. Batch.Split tells them that the callers have
 // no answers yet.
-func TestL34SplitIsSeenByObservers(t *testing.T) {
+func TestPoisonIsolation_SplitIsSeenByObservers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var seen []string
 		p := open(t, ferry.Config{MaxInFlight: 1, Observer: ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, err error) {
@@ -108,8 +108,8 @@ func TestL34SplitIsSeenByObservers(t *testing.T) {
 	})
 }
 
-// L34: a flush that waits for a batch waits for all of its parts.
-func TestL34AFlushWaitsForAllParts(t *testing.T) {
+// A flush that waits for a batch waits for all of its parts.
+func TestPoisonIsolation_AFlushWaitsForAllParts(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{})
 		p.submit("a0", "a1", "a2", "a3", "a4")
@@ -124,8 +124,8 @@ func TestL34AFlushWaitsForAllParts(t *testing.T) {
 	})
 }
 
-// L34: when Close has given up no parts are sent any more.
-func TestL34AClosedFerrySendsNoParts(t *testing.T) {
+// When Close has given up no parts are sent any more.
+func TestPoisonIsolation_AClosedFerrySendsNoParts(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{CancelGrace: time.Minute})
 		p.submit("a0")

@@ -248,7 +248,7 @@ var counters = porcupine.Model{
 
 // The store has no lock. Its counters are linearizable only because a lane makes one call at a
 // time.
-func TestL16CountersThroughLanesAreLinearizable(t *testing.T) {
+func TestPerKeyOrder_CountersThroughLanesAreLinearizable(t *testing.T) {
 	t.Parallel()
 	const callers, each, keys = 8, 40, 3
 	var sums [keys]int // Guarded by the lanes: there is one call for each key at a time.

@@ -38,7 +38,7 @@ func stuckBelowZero(t *testing.T, cfg ferry.Config, n int) *ferry.Ferry[int, int
 	return f
 }
 
-func TestL86StuckCallsGiveUpTheirSlots(t *testing.T) {
+func TestStalledCalls_GiveUpTheirSlots(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		cfg             ferry.Config
@@ -62,8 +62,8 @@ func TestL86StuckCallsGiveUpTheirSlots(t *testing.T) {
 	}
 }
 
-// L86: more concurrency would only make the calls to an overloaded store time out.
-func TestL86AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
+// More concurrency would only make the calls to an overloaded store time out.
+func TestStalledCalls_AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		store := make(chan struct{}, 1)
 		f := ferry.PerKey(ferry.Config{StallAfter: 250 * ms}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
@@ -81,7 +81,7 @@ func TestL86AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
 	})
 }
 
-func TestL86StalledKeysLeaveTheReservedCapacity(t *testing.T) {
+func TestStalledCalls_LeaveTheReservedCapacity(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := stuckBelowZero(t, ferry.Config{MaxQueued: 40, StallAfter: 250 * ms}, 20)
 		pass(time.Second)
@@ -116,8 +116,8 @@ func TestLive(t *testing.T) {
 	})
 }
 
-// L88: the call fails at an earlier deadline than the batch's, as that of a pipeline does.
-func TestL88BatchesShrinkAfterATimeoutAndGrowAgain(t *testing.T) {
+// The call fails at an earlier deadline than the batch's, as that of a pipeline does.
+func TestShrinkingBatches_GrowAgainAfterATimeout(t *testing.T) {
 	t.Parallel()
 	for each, want := range map[time.Duration][]int{100 * time.Millisecond: {256, 128, 128}, time.Second: {256, 15, 17}} {
 		assert.RunInBubble(t, fmt.Sprint(each), func(t *testing.T) {
@@ -156,8 +156,8 @@ func TestL88BatchesShrinkAfterATimeoutAndGrowAgain(t *testing.T) {
 	}
 }
 
-// L88: the first call outlasts its BatchTimeout of a second, but reports no timeout. The next batch is smaller anyway.
-func TestL88ACallThatIgnoresItsDeadlineShrinksTheBatches(t *testing.T) {
+// The first call outlasts its BatchTimeout of a second, but reports no timeout. The next batch is smaller anyway.
+func TestShrinkingBatches_AfterACallThatIgnoresItsDeadline(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		took time.Duration

@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/callctx"
 )
 
-func TestL195CloseLeavesNoTimer(t *testing.T) {
+func TestThrottlingOnlyDelays_CloseLeavesNoTimer(t *testing.T) {
 	t.Parallel()
 	for name, hangs := range map[string]bool{"drained": false, "aborted": true} {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -42,8 +42,8 @@ func TestL195CloseLeavesNoTimer(t *testing.T) {
 	}
 }
 
-// L200: a request is throttled twice, and served after a last pause. Then new requests are served, one each millisecond.
-func TestL195AGapHoldsTheWindow(t *testing.T) {
+// A request is throttled twice, and served after a last pause. Then new requests are served, one each millisecond.
+func TestBurstsRaiseNoLimit_AGapHoldsTheWindow(t *testing.T) {
 	t.Parallel()
 	const gap = 300 * time.Millisecond
 

@@ -127,7 +127,7 @@ func wantOps(t *testing.T, s *store, ops ...string) {
 	assert.EqualSlices(t, s.ops, ops)
 }
 
-func TestL5UndisturbedCallIsOneReadAndOneWrite(t *testing.T) {
+func TestMinimalIO_UndisturbedCallIsOneReadAndOneWrite(t *testing.T) {
 	t.Parallel()
 	s := &store{}
 	got, err := call(t, s, 3, "a", "b")
@@ -138,7 +138,7 @@ func TestL5UndisturbedCallIsOneReadAndOneWrite(t *testing.T) {
 	assert.EqualSlices(t, s.keys, []string{"k", "k"})
 }
 
-func TestL5NothingChangedIsNotWritten(t *testing.T) {
+func TestMinimalIO_NothingChangedIsNotWritten(t *testing.T) {
 	t.Parallel()
 	s := &store{record: record{1, []string{"a"}}}
 	got, err := call(t, s, 3, "a", "bad", "a")
@@ -157,9 +157,9 @@ func TestNoInputsNoOperations(t *testing.T) {
 	wantOps(t, s)
 }
 
-// L6: after a conflict the record is read again, and the same inputs are folded into what another
+// After a conflict the record is read again, and the same inputs are folded into what another
 // writer has left.
-func TestL6ConflictFoldsAgain(t *testing.T) {
+func TestCompareAndSwap_ConflictFoldsAgain(t *testing.T) {
 	t.Parallel()
 	s := &store{}
 	s.onWrite = func(n int) error {
@@ -175,9 +175,9 @@ func TestL6ConflictFoldsAgain(t *testing.T) {
 	assert.EqualSlices(t, s.record.log, []string{"x", "a", "b"})
 }
 
-// L6: a commit has happened, and its reply was lost. Step finds the inputs in the record, answers
+// A commit has happened, and its reply was lost. Step finds the inputs in the record, answers
 // them, and does not apply them again.
-func TestL6LostAnswerIsFound(t *testing.T) {
+func TestCompareAndSwap_LostAnswerIsFound(t *testing.T) {
 	t.Parallel()
 	s := &store{onWrite: func(n int) error {
 		if n == 1 {
@@ -193,9 +193,9 @@ func TestL6LostAnswerIsFound(t *testing.T) {
 	assert.EqualSlices(t, s.record.log, []string{"a", "b"})
 }
 
-// L6: once the outcome of an attempt is unknown, that of the call is, whatever later attempts
+// Once the outcome of an attempt is unknown, that of the call is, whatever later attempts
 // return.
-func TestL6Unknown(t *testing.T) {
+func TestCompareAndSwap_Unknown(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name    string
@@ -222,9 +222,9 @@ func TestL6Unknown(t *testing.T) {
 	}
 }
 
-// L7: the n-th answer belongs to the n-th input, also with duplicates and refused inputs. Step is
+// The n-th answer belongs to the n-th input, also with duplicates and refused inputs. Step is
 // called again for a refused input.
-func TestL7AnswersArePositional(t *testing.T) {
+func TestPositionalResults_EachInputGetsItsOwn(t *testing.T) {
 	t.Parallel()
 	s := &store{}
 	got, err := call(t, s, 0, "bad", "a", "a", "bad", "b")
@@ -234,14 +234,14 @@ func TestL7AnswersArePositional(t *testing.T) {
 	assert.EqualSlices(t, s.record.log, []string{"a", "b"})
 }
 
-// L7: fold does not ask for the identities of inputs. Only Step compares them.
-func TestL7ComparesNoIdentities(t *testing.T) {
+// fold does not ask for the identities of inputs. Only Step compares them.
+func TestPositionalResults_ComparesNoIdentities(t *testing.T) {
 	t.Parallel()
 	w := fold.New[*storeError](func(string) string { panic("asked") }, (*store).Read, step, (*store).Write, schedule.Schedule{})
 	assert.NoError(t, assert.Err(w.Provide(&store{}).Call(t.Context(), "k", []string{"a", "a"})))
 }
 
-func TestL8ExhaustedRetries(t *testing.T) {
+func TestBoundedRetries_Exhausted(t *testing.T) {
 	t.Parallel()
 	for retries := range 4 {
 		s := &store{onWrite: func(n int) error { return &storeError{fmt.Sprint("refused ", n), true} }}
@@ -257,7 +257,7 @@ func TestL8ExhaustedRetries(t *testing.T) {
 	}
 }
 
-func TestL8ReadFailures(t *testing.T) {
+func TestBoundedRetries_ReadFailures(t *testing.T) {
 	t.Parallel()
 	s := &store{onRead: func(int) error { return lost }}
 	_, err := call(t, s, 1, "a")
@@ -311,9 +311,9 @@ func TestDefectsAreNotRetried(t *testing.T) {
 	wantError(t, err, 1, fold.Writing, true)
 }
 
-// L8: a panic of a function of the user is an error with its value and its stack. After a panic in
+// A panic of a function of the user is an error with its value and its stack. After a panic in
 // Write the outcome is unknown.
-func TestL8Panics(t *testing.T) {
+func TestBoundedRetries_Panics(t *testing.T) {
 	t.Parallel()
 	w := write(3)
 	boom := func(n int) error { panic(fmt.Sprint("boom ", n)) }
@@ -349,9 +349,9 @@ func TestL8Panics(t *testing.T) {
 	}
 }
 
-// L34: the error of a call that wrote nothing says whether fewer inputs may succeed, and which one
+// The error of a call that wrote nothing says whether fewer inputs may succeed, and which one
 // is at fault. A permanent error is not retried.
-func TestL34DivisibleErrors(t *testing.T) {
+func TestPoisonIsolation_DivisibleErrors(t *testing.T) {
 	t.Parallel()
 	tooLarge := &refusal{conflict}
 	stepBad := func(r record, input string) (record, string, bool) {
@@ -461,7 +461,7 @@ func TestEveryErrorIsTypedWithErrorAsE(t *testing.T) {
 	assert.NoError(t, assert.Err(w.Provide(s).Call(t.Context(), "k", []string{"a"})))
 }
 
-func TestL9StepSeesEarlierInputs(t *testing.T) {
+func TestSequentialSteps_SeeEarlierInputs(t *testing.T) {
 	t.Parallel()
 	var seen []string
 	w := write(0)

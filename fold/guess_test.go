@@ -11,8 +11,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L97: the store holds "a" at version 1, and the call may not retry.
-func TestL97Guess(t *testing.T) {
+// The store holds "a" at version 1, and the call may not retry.
+func TestGuessesAreChecked_RightAndWrongOnes(t *testing.T) {
 	t.Parallel()
 	current := record{1, []string{"a"}}
 	for name, tt := range map[string]struct {

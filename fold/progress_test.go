@@ -18,8 +18,8 @@ func (r *readReports) HasRead()       { r.reports = append(r.reports, "read") }
 func (r *readReports) ReadRecovered() { r.reports = append(r.reports, "recovered") }
 func (r *readReports) Retrying(error) {}
 
-// L134: each case gives the results of the first reads and writes. All later ones succeed.
-func TestL134AFoldReportsItsFirstReadAndRecoveredOnes(t *testing.T) {
+// Each case gives the results of the first reads and writes. All later ones succeed.
+func TestWasteIsReported_AFoldReportsItsFirstReadAndRecoveredOnes(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		reads, writes []error

@@ -34,7 +34,7 @@ func callOnReads(t *testing.T, inputs []string, onRead func(ctx context.Context,
 	return f.Provide(struct{}{}).Call(t.Context(), "k", inputs)
 }
 
-func TestL180WhichBatchesAreReadAgain(t *testing.T) {
+func TestOneOrder_WhichBatchesAreReadAgain(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		inputs []string
@@ -59,7 +59,7 @@ func TestL180WhichBatchesAreReadAgain(t *testing.T) {
 	}
 }
 
-func TestL179AReadThatIsNotConfirmedIsRepeated(t *testing.T) {
+func TestDurableAnswers_AReadThatIsNotConfirmedIsRepeated(t *testing.T) {
 	t.Parallel()
 	outs, err := callOnReads(t, []string{"a"}, func(ctx context.Context, n int) error {
 		if n == 1 {
@@ -105,7 +105,7 @@ func noting(onRead func(ctx context.Context) error) *store {
 }
 
 // The store holds "a", which the call submits again.
-func TestL179AnInputIsReportedAsAcceptedOnlyOnceThatIsConfirmed(t *testing.T) {
+func TestDurableAnswers_AnInputIsReportedAsAcceptedOnlyOnceThatIsConfirmed(t *testing.T) {
 	t.Parallel()
 	errUndecodable, errNoStandby := failure.New("undecodable"), errors.New("the standby is down")
 	undecodable := func(id string) error { return blame.Accepted([]string{id}, errUndecodable) }

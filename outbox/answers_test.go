@@ -34,7 +34,7 @@ var (
 	overdraw = Payment{ID: "too much", Cents: -9000}
 )
 
-func TestL180AWithdrawalSeesTheDepositThatWasAcknowledgedBeforeIt(t *testing.T) {
+func TestOneOrder_AWithdrawalSeesTheDepositThatWasAcknowledgedBeforeIt(t *testing.T) {
 	t.Parallel()
 	for _, table := range []outbox.Table[Receipt]{newTable(), outbox.InMemory[Receipt]()} {
 		other := newLedger(t, table, outbox.Config{})
@@ -96,7 +96,7 @@ func (r *replicated) Get(ctx context.Context, key string) ([]byte, string, error
 
 var errNoStandby = errors.New("the standby is down")
 
-func TestL179NothingReliesOnAnUnconfirmedRecord(t *testing.T) {
+func TestDurableAnswers_NothingReliesOnAnUnconfirmedRecord(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		for _, window := range []int{0, 5} {
 			table := &replicated{table: newTable(), standbyErr: errNoStandby}

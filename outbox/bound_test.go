@@ -18,7 +18,7 @@ import (
 // entrySize is the size in an outbox of the entry of one of the first nine payments, with its comma.
 const entrySize = len(`{"id":"id-0000","row":{"Payment":{"ID":"id-0000","Cents":1,"Call":0},"After":{"Entries":1,"Cents":1}}},`)
 
-func TestL176AFullOutboxRefusesUntilItsRowsAreWritten(t *testing.T) {
+func TestBoundedOutbox_AFullOneRefusesUntilItsRowsAreWritten(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		limit     string

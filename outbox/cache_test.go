@@ -45,7 +45,7 @@ func (e *checkingEngine) takeCalls() string {
 	return calls
 }
 
-func TestL97AFailedGuessLeadsToARead(t *testing.T) {
+func TestGuessesAreChecked_AFailedOneLeadsToARead(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		result, want error

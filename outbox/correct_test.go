@@ -8,7 +8,7 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
-func TestL193StatesOnEverySortOfTable(t *testing.T) {
+func TestCorrections_StatesOnEverySortOfTable(t *testing.T) {
 	t.Parallel()
 	tx := &txTable{table: newTable(), existsErr: errUnique}
 	tests := map[string]outbox.Table[Receipt]{
@@ -22,7 +22,7 @@ func TestL193StatesOnEverySortOfTable(t *testing.T) {
 	}
 }
 
-func TestL193ACorrectionKeepsTheWaitingRows(t *testing.T) {
+func TestCorrections_KeepTheWaitingRows(t *testing.T) {
 	t.Parallel()
 	table := newTable()
 	table.rowFault = down

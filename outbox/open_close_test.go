@@ -25,7 +25,7 @@ func instrumented(parts *outbox.Parts, stop func() error) outbox.Options {
 	}}
 }
 
-func TestL194CloseStopsTheLanesAndThenTheSweeper(t *testing.T) {
+func TestAnOpenOutbox_CloseStopsTheLanesAndThenTheSweeper(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		table := newTable()
 		table.latency = time.Second
@@ -73,7 +73,7 @@ func endedContext() context.Context {
 	return ctx
 }
 
-func TestL194CloseWaitsForTheSweeperAfterASignal(t *testing.T) {
+func TestAnOpenOutbox_CloseWaitsForTheSweeperAfterASignal(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var parts outbox.Parts
 		o := newLedger(t, deafListing{newTable(), 900 * time.Millisecond}, outbox.Config{}).open(instrumented(&parts, nil))
@@ -113,7 +113,7 @@ func TestABatchCannotCloseItsOutboxButCanFailLive(t *testing.T) {
 	})
 }
 
-func TestL194AFailedOpenNamesTheCauseAndLeavesNothing(t *testing.T) {
+func TestAnOpenOutbox_AFailedOpenNamesTheCauseAndLeavesNothing(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		l := newLedger(t, newTable(), outbox.Config{})
 		stops := 0

@@ -38,7 +38,7 @@ func lookupError(t *testing.T, o openLedger, ctx context.Context, key, id string
 	return err
 }
 
-func TestL196LookupFindsWrittenAndWaitingRowsAndWritesNothing(t *testing.T) {
+func TestAccurateLookup_FindsWrittenAndWaitingRowsAndWritesNothing(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		for _, window := range []int{0, 5} {
 			table := newTable()
@@ -102,7 +102,7 @@ func TestLookupNeitherLoadsAStateNorWaitsForABatch(t *testing.T) {
 	})
 }
 
-func TestL196LookupReturnsNoUnconfirmedRow(t *testing.T) {
+func TestAccurateLookup_ReturnsNoUnconfirmedRow(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		table := &replicated{table: newTable(), standbyErr: errNoStandby}
 		l := newLedger(t, table, outbox.Config{})
@@ -117,7 +117,7 @@ func TestL196LookupReturnsNoUnconfirmedRow(t *testing.T) {
 	})
 }
 
-func TestL196AFailedLookupIsAnError(t *testing.T) {
+func TestAccurateLookup_AFailedReadIsAnError(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		ctx, table := t.Context(), newTable()
 		o := newLedger(t, table, outbox.Config{}).openUnswept()

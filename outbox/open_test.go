@@ -146,7 +146,7 @@ func TestOnlyABundledStoreGetsTheLanesOfAService(t *testing.T) {
 	}
 }
 
-func TestL194AnEmptyKeyOrIDFailsAlone(t *testing.T) {
+func TestAnOpenOutbox_AnEmptyKeyOrIDFailsAlone(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		l := newLedger(t, newTable(), outbox.Config{})
 		keys := []string{"k", ""}

@@ -22,7 +22,7 @@ import (
 
 var noRetries = schedule.Recurs(0)
 
-func TestL175InMemory(t *testing.T) {
+func TestRowsAreTheIndex_InMemory(t *testing.T) {
 	t.Parallel()
 	histories := 1000
 	if testing.Short() {

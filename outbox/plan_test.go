@@ -28,7 +28,7 @@ func (e joinListingEngine) JoinRound(
 	return nil
 }
 
-func TestL194WhatOpenImpliesOnABundledStore(t *testing.T) {
+func TestAnOpenOutbox_WhatOpenImpliesOnABundledStore(t *testing.T) {
 	t.Parallel()
 	const twoSteps, queued = "read commit settle", "join read through"
 	both := outbox.Config{SharedKeys: true, CacheBytes: 1 << 20}

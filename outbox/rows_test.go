@@ -7,7 +7,8 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
-func TestL186AndL187InMemory(t *testing.T) {
+// This also checks law ExpiryOfRows.
+func TestPagesOfRows_InMemory(t *testing.T) {
 	for name, test := range outboxtest.RowsTests(50) {
 		t.Run(name, func(t *testing.T) {
 			store := outbox.InMemory[Receipt]()

@@ -57,7 +57,7 @@ func commitLate(t *testing.T, b *bank, id string) {
 	b.fail(nil)
 }
 
-// L61: Await tells what the store says, and never more.
+// Law AccurateAwait: Await tells what the store says, and never more.
 func TestAwait(t *testing.T) {
 	t.Parallel()
 	assert.RunInBubble(t, "not there", func(t *testing.T) {
@@ -155,8 +155,8 @@ func found(_ *store, _ context.Context, _ string, r record, id string) (projecte
 	return projected.Projected, nil
 }
 
-// L61: Await looks again soon, then every two seconds at least, and at once when this process has
-// projected the key in this store, which is not the case for other keys and stores.
+// Law AccurateAwait: Await looks again soon, then every two seconds at least, and at once when this
+// process has projected the key in this store, which is not the case for other keys and stores.
 func TestAwaitLooksAgain(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		s, other := newStore(), newStore()

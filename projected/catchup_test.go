@@ -122,7 +122,7 @@ func TestPagesGrowAfterAnOutage(t *testing.T) {
 	})
 }
 
-// L51: a page of which nothing was written is no evidence against one of its rows.
+// Law RecordedSkips: a page of which nothing was written is no evidence against one of its rows.
 func TestFailedPageSkipsNothing(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		s.fail = func(row backends.At[string, int]) error { return []error{errRow, errors.New("down")}[row.Pos] }
@@ -208,7 +208,7 @@ func TestStallIsNoProgressForAnOlderStore(t *testing.T) {
 	})
 }
 
-// L60: both views advance all the time and never catch up, but only one falls behind.
+// Law StoredLag: both views advance all the time and never catch up, but only one falls behind.
 func TestHealthUnderLoad(t *testing.T) {
 	t.Parallel()
 	for page, want := range map[time.Duration]error{150 * time.Millisecond: nil, 600 * time.Millisecond: projected.ErrLate} {

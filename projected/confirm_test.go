@@ -46,7 +46,7 @@ func (m *replicatedMarker) pipeline() projected.Provided[*backends.Error, string
 	return projected.WholeRecord(commit, record.pending, (*replicatedMarker).project).Provide(m)
 }
 
-func TestL179ResumeProjectsOnlyAConfirmedRecord(t *testing.T) {
+func TestDurableAnswers_ResumeProjectsOnlyAConfirmedRecord(t *testing.T) {
 	t.Parallel()
 	store := &replicatedMarker{pending: true, standbyErr: errStandbyDown}
 	assert.ErrorIs(t, assert.Err(store.pipeline().Resume(t.Context(), "k")), errStandbyDown)
@@ -66,7 +66,7 @@ func TestOwnCommitsAndProjectedRecordsNeedNoConfirmation(t *testing.T) {
 }
 
 // The retry finds that the projection has been written, but only the primary has that write.
-func TestL179AnUnconfirmedProjectionIsNotReported(t *testing.T) {
+func TestDurableAnswers_AnUnconfirmedProjectionIsNotReported(t *testing.T) {
 	t.Parallel()
 	store := &replicatedMarker{standbyErr: errStandbyDown, projectErr: &backends.Error{Class: backends.ErrUnknown}}
 

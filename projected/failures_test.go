@@ -115,9 +115,9 @@ var total = projected.StateView("shelf", func(s *shelf, _ context.Context, _ str
 	return nil
 })
 
-// L10, L11: whatever a store of logs fails with after the commit is the cause of the outcomes, and the
-// error of a visit. When all is well again nothing is missing in the view.
-func TestL10FailuresOfALogStore(t *testing.T) {
+// Laws CommitDecides and IndividualOutcomes: whatever a store of logs fails with after the commit is the cause
+// of the outcomes, and the error of a visit. When all is well again nothing is missing in the view.
+func TestCommitDecides_FailuresOfALogStore(t *testing.T) {
 	t.Parallel()
 	pipelines := map[string]projected.ProjectedWrite[*shelf, *backends.Error, string, posting, string, txLog, int]{
 		"each row": stock, "in transactions": inTx, "one object": stockOn(total),
@@ -233,9 +233,9 @@ func TestOneBadRowCostsFewPuts(t *testing.T) {
 	}
 }
 
-// L50: a transaction that lost a race, or of which nothing is known, is neither taken for a success
+// A transaction that lost a race, or of which nothing is known, is neither taken for a success
 // nor done again as it was: the log is read anew.
-func TestL50CommitsInTxThatFail(t *testing.T) {
+func TestExactlyOnceInTx_CommitsInTxThatFail(t *testing.T) {
 	t.Parallel()
 	for _, class := range []error{backends.ErrConflict, backends.ErrUnknown} {
 		s := newShelf(t)

@@ -78,7 +78,7 @@ func wantCommitted(t *testing.T, f *ferry.Ferry[int, int, viewOutcome], timeout 
 	return time.Since(began)
 }
 
-func TestL87AHangingViewFailsNoCaller(t *testing.T) {
+func TestHangingViews_FailNoCaller(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		cfg     ferry.Config
@@ -109,7 +109,7 @@ func TestL87AHangingViewFailsNoCaller(t *testing.T) {
 	}
 }
 
-func TestL87WithoutDeadlinesOnlyTheFirstCallerWaits(t *testing.T) {
+func TestHangingViews_WithoutDeadlinesOnlyTheFirstCallerWaits(t *testing.T) {
 	t.Parallel()
 	for _, listens := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -140,8 +140,7 @@ func TestL87WithoutDeadlinesOnlyTheFirstCallerWaits(t *testing.T) {
 	}
 }
 
-// L205.
-func TestL87ASlowViewIsAwaited(t *testing.T) {
+func TestAwaitedProjections_ASlowView(t *testing.T) {
 	t.Parallel()
 	for takes, timeout := range map[time.Duration]time.Duration{2 * time.Second: 5 * time.Second, 20 * time.Second: time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -162,7 +161,7 @@ func TestL87ASlowViewIsAwaited(t *testing.T) {
 	}
 }
 
-func TestL87AnImpatientCallerAffectsOnlyItself(t *testing.T) {
+func TestHangingViews_AnImpatientCallerAffectsOnlyItself(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{Linger: time.Millisecond}, 1, viewCall(func(ctx context.Context, _ int) error { return schedule.Sleep(ctx, 10*time.Second) }))
 		go wantCommitted(t, f, time.Second, 1, 2)
@@ -172,7 +171,7 @@ func TestL87AnImpatientCallerAffectsOnlyItself(t *testing.T) {
 	})
 }
 
-func TestL87SubmitAllBehindHangingViews(t *testing.T) {
+func TestHangingViews_SubmitAll(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{}, 50, viewCall(hanging(t, true)))
 		inputs := make([]int, 50)
@@ -185,9 +184,9 @@ func TestL87SubmitAllBehindHangingViews(t *testing.T) {
 	})
 }
 
-// L87: the ferry cannot answer for a wrapper that changes the types, so the call has to return.
+// The ferry cannot answer for a wrapper that changes the types, so the call has to return.
 // Under Holding it must not, because the view may be using what the wrapper holds.
-func TestL87WrappedCalls(t *testing.T) {
+func TestHangingViews_WrappedCalls(t *testing.T) {
 	t.Parallel()
 	for holding, want := range map[bool]error{false: nil, true: context.DeadlineExceeded} {
 		synctest.Test(t, func(t *testing.T) {
@@ -208,16 +207,15 @@ func TestL87WrappedCalls(t *testing.T) {
 	}
 }
 
-// L87: the step gives inputs with one ID different results, so only their positions tell them apart.
-func TestL87EveryInputGetsItsOwnResult(t *testing.T) {
+// The step gives inputs with one ID different results, so only their positions tell them apart.
+func TestHangingViews_EveryInputGetsItsOwnResult(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{Linger: time.Millisecond}, 1, viewCall(hanging(t, true)))
 		wantCommitted(t, f, 5*time.Second, 1, 1+sameID, 2)
 	})
 }
 
-// L205.
-func TestL87TheFailureOfAnUnawaitedProjectionIsReported(t *testing.T) {
+func TestAwaitedProjections_AFailureWithoutCallersIsReported(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var log strings.Builder
 		f := lanesOf(t, ferry.Config{Observer: ferry.Observers(ferry.LogObserver(slog.New(slog.NewTextHandler(&log, nil))))}, 2,
@@ -232,8 +230,8 @@ func TestL87TheFailureOfAnUnawaitedProjectionIsReported(t *testing.T) {
 	})
 }
 
-// L87: without StallAfter, an impatient caller changes nothing for the others, and Flush waits for the view.
-func TestL87ByDefaultEveryBatchWaitsForItsView(t *testing.T) {
+// Without StallAfter, an impatient caller changes nothing for the others, and Flush waits for the view.
+func TestHangingViews_ByDefaultEveryBatchWaitsForItsView(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var views atomic.Int64
 		f := ferry.PerKey(ferry.Config{}, func(int) int { return 0 }, viewCall(func(ctx context.Context, _ int) error {
@@ -256,7 +254,7 @@ func TestL87ByDefaultEveryBatchWaitsForItsView(t *testing.T) {
 	})
 }
 
-func TestL24CloseCancelsDetachedProjections(t *testing.T) {
+func TestGracefulClose_CancelsDetachedProjections(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := lanesOf(t, ferry.Config{}, 1, viewCall(hanging(t, true)))
 		wantCommitted(t, f, 5*time.Second, 0)
@@ -270,7 +268,7 @@ func TestL24CloseCancelsDetachedProjections(t *testing.T) {
 	})
 }
 
-// L27: Close would wait for the projection that calls it.
+// Law NoSelfDeadlock: Close would wait for the projection that calls it.
 func TestADetachedProjectionIsInsideItsFerry(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var f *ferry.Ferry[int, int, viewOutcome]

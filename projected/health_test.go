@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// L60: a view that nobody finishes is noticed, also where no sweeper runs.
+// Law StoredLag: a view that nobody finishes is noticed, also where no sweeper runs.
 func TestHealth(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		b := newBank()

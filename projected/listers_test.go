@@ -108,9 +108,9 @@ var listers = map[string]lister{
 	"exiting":   everyOther(func(context.Context, int, func() []string, func(string, error) bool) { runtime.Goexit() }),
 }
 
-// L29, L30: whatever the listings are like, every key is visited, keys that back off are not
-// visited before their time, and nothing ends the sweeper but its context.
-func TestL29L30Listers(t *testing.T) {
+// Laws NoStarvedKeys and SweepersSurvive: whatever the listings are like, every key is visited, keys that
+// back off are not visited before their time, and nothing ends the sweeper but its context.
+func TestNoStarvedKeys_Listers(t *testing.T) {
 	t.Parallel()
 	for name, list := range listers {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -158,8 +158,8 @@ func TestL29L30Listers(t *testing.T) {
 	}
 }
 
-// L30: a listing may take as long as it likes while keys come, and is complete.
-func TestL30ASlowListingIsComplete(t *testing.T) {
+// A listing may take as long as it likes while keys come, and is complete.
+func TestSweepersSurvive_ASlowListingIsComplete(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		for i := range 5 {
@@ -180,9 +180,9 @@ func TestL30ASlowListingIsComplete(t *testing.T) {
 	})
 }
 
-// L29: keys that somebody else has finished are forgotten even if no listing is ever complete. When
+// Keys that somebody else has finished are forgotten even if no listing is ever complete. When
 // such a key is pending again its back-off begins from the shortest.
-func TestL29MemoryGoesWithoutWholeListings(t *testing.T) {
+func TestNoStarvedKeys_MemoryGoesWithoutWholeListings(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"partial", "endless"} {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -232,9 +232,9 @@ func TestEndedContextListsNothing(t *testing.T) {
 	wantOps(t, s)
 }
 
-// L30: a visit or a listing that hangs is reported within twice the Timeout, and then every
+// A visit or a listing that hangs is reported within twice the Timeout, and then every
 // Timeout, even if nothing else happens any more. It is logged once.
-func TestL30WhatHangsIsTold(t *testing.T) {
+func TestSweepersSurvive_WhatHangsIsTold(t *testing.T) {
 	t.Parallel()
 	whole := func(_ context.Context, _ int, pending func() []string, yield func(string, error) bool) {
 		yieldAll(pending(), time.Second, yield)

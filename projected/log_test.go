@@ -144,7 +144,7 @@ func TestAViewThatIsAheadStaysThere(t *testing.T) {
 	}
 }
 
-// L11: a view that is down holds up its own entries only, and says its name.
+// Law IndividualOutcomes: a view that is down holds up its own entries only, and says its name.
 func TestViews(t *testing.T) {
 	t.Parallel()
 	b := newBank()

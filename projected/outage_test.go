@@ -89,9 +89,9 @@ func served(t *testing.T, s *slow, cfg ferry.Config, healthy, failing int) (n, o
 	return int(well.Load()), int(badly.Load())
 }
 
-// L38: calls that wait for their next try do not hold up others. If they kept their slots, a
+// Calls that wait for their next try do not hold up others. If they kept their slots, a
 // thousand keys that cannot be written would leave a hundredth of the throughput to the others.
-func TestL38AnOutageOfSomeKeysIsNoOutageOfOthers(t *testing.T) {
+func TestBackoffFreesSlots_AnOutageOfSomeKeysIsNoOutageOfOthers(t *testing.T) {
 	t.Parallel()
 	never := func(string) bool { return false }
 	fails := func(key string) bool { return strings.HasPrefix(key, "failing") }
@@ -114,9 +114,9 @@ func TestL38AnOutageOfSomeKeysIsNoOutageOfOthers(t *testing.T) {
 	}
 }
 
-// L10: if a projection ignores its context and never returns, the inputs are answered as committed.
+// If a projection ignores its context and never returns, the inputs are answered as committed.
 // A caller whose input is not committed yet is told that the outcome is unknown.
-func TestL10AProjectionThatDoesNotReturn(t *testing.T) {
+func TestCommitDecides_AProjectionThatDoesNotReturn(t *testing.T) {
 	t.Parallel()
 	for _, op := range []string{"project", "commit", "more"} {
 		assert.RunInBubble(t, op, func(t *testing.T) {

@@ -92,9 +92,9 @@ func refusalOf(t *testing.T, g *gallery) backends.Refusal {
 
 var errFrame = failure.New("no frame is large enough")
 
-// L62: only the whole budget parks a key, only with failures that count, and by default nothing
+// Only the whole budget parks a key, only with failures that count, and by default nothing
 // does. A visit each second takes from 0.
-func TestL62ParkedAfterTheBudget(t *testing.T) {
+func TestParkingBudget_MustBeUsedUp(t *testing.T) {
 	t.Parallel()
 	outage := errors.New("the view is down")
 	lost := &backends.Error{Op: "project", Class: backends.ErrConflict}
@@ -162,8 +162,8 @@ func TestL62ParkedAfterTheBudget(t *testing.T) {
 	}
 }
 
-// L62: a key is not parked for what its view made of an older record.
-func TestL62AnotherWriteComesFirst(t *testing.T) {
+// A key is not parked for what its view made of an older record.
+func TestParkingBudget_AnotherWriteComesFirst(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var g *gallery
 		g = newGallery(func(record page) (projected.Projection[string], error) {
@@ -185,9 +185,9 @@ func TestL62AnotherWriteComesFirst(t *testing.T) {
 	})
 }
 
-// L63: a parked key is tried again after a commit, once by the call and once by a sweeper, and after
+// A parked key is tried again after a commit, once by the call and once by a sweeper, and after
 // Unpark. Nothing is remembered of it when it is shown.
-func TestL63TriedAgain(t *testing.T) {
+func TestParkingLosesNothing_TriedAgain(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		g := newGallery(always(errFrame))
 		var log bytes.Buffer
@@ -222,9 +222,9 @@ func TestL63TriedAgain(t *testing.T) {
 	})
 }
 
-// L63: a call tries the projection of a record that was refused before once, and that of others as
+// A call tries the projection of a record that was refused before once, and that of others as
 // often as its schedule says. If it succeeds the record is like any other.
-func TestL63CallsTryOnce(t *testing.T) {
+func TestParkingLosesNothing_CallsTryOnce(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		slow := errors.New("the frame maker is slow")
 		g := newGallery(always(slow))
@@ -255,8 +255,9 @@ func TestL63CallsTryOnce(t *testing.T) {
 	})
 }
 
-// L62, L63: of a log each entry is parked that the view has left out, and the others are shown.
-func TestL62L63ParkedEntries(t *testing.T) {
+// Laws ParkingBudget and ParkingLosesNothing: of a log each entry is parked that the view has left
+// out, and the others are shown.
+func TestParkingBudget_ParkedEntries(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		s := newShelf(t)
 		store := s.ledger.(*memory.LogStore[string, int, string, int])
@@ -417,7 +418,7 @@ func TestParkedCannotBeCounted(t *testing.T) {
 
 // An entry of a log is parked only for what counts, which is told while others are tried for ever. An
 // outage of the view parks nothing.
-func TestL62EntriesThatAreNotParked(t *testing.T) {
+func TestParkingBudget_EntriesThatAreNotParked(t *testing.T) {
 	t.Parallel()
 	down := errors.New("down")
 	for _, cause := range []error{errRow, down} {

@@ -102,7 +102,7 @@ func TestReplayOfAProjectedEntryIsOneRead(t *testing.T) {
 
 // A process has died between the two writes. The replay finds its input committed and the record
 // pending, and finishes the view.
-func TestL14ReplayFinishesAPendingRecord(t *testing.T) {
+func TestBacklogIncluded_ReplayFinishesAPendingRecord(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	s.add("k", "a")
@@ -112,7 +112,7 @@ func TestL14ReplayFinishesAPendingRecord(t *testing.T) {
 	assert.EqualSlices(t, s.views["k"], []string{"a"})
 }
 
-func TestL14NextBatchCoversEverythingUnprojected(t *testing.T) {
+func TestBacklogIncluded_NextBatchCoversEverythingUnprojected(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	s.add("k", "a", "b")
@@ -193,8 +193,8 @@ func TestStaleProjectionLeavesTheMarker(t *testing.T) {
 	wantOps(t, s, "read", "commit", "project", "read", "project")
 }
 
-// L10: if the commit still fails after its last retry the call fails, and nothing is projected.
-func TestL10CommitNotKnownFailsTheCall(t *testing.T) {
+// If the commit still fails after its last retry the call fails, and nothing is projected.
+func TestCommitDecides_CommitNotKnownFailsTheCall(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	s.on = script(refused, "commit 1", "commit 2")
@@ -256,9 +256,9 @@ func TestFailedResumeReadIsTheCause(t *testing.T) {
 	wantOutcomes(t, got, err, "committed 0: unreadable")
 }
 
-// L10: after the commit no defect, panic or end of the context fails the call, and none of them is
+// After the commit no defect, panic or end of the context fails the call, and none of them is
 // retried.
-func TestL10AfterTheCommitNothingFailsTheCall(t *testing.T) {
+func TestCommitDecides_AfterTheCommitNothingFailsTheCall(t *testing.T) {
 	t.Parallel()
 	defect := errors.New("defect")
 	tests := []struct {
@@ -310,7 +310,7 @@ func TestL10AfterTheCommitNothingFailsTheCall(t *testing.T) {
 
 // The context ends during a commit that succeeds. Nothing more is done, and the inputs are
 // Committed.
-func TestL10ContextEndsInTheCommit(t *testing.T) {
+func TestCommitDecides_ContextEndsInTheCommit(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	s := newStore()
@@ -381,7 +381,7 @@ func TestErrorAsE(t *testing.T) {
 	}
 }
 
-func TestL13ResumeWithNothingPendingIsOneRead(t *testing.T) {
+func TestConcurrentRecovery_ResumeWithNothingPendingIsOneRead(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	left, err := whole(3).Provide(s).Resume(t.Context(), "k")
@@ -391,7 +391,7 @@ func TestL13ResumeWithNothingPendingIsOneRead(t *testing.T) {
 	wantOps(t, s, "read")
 }
 
-func TestL13ConcurrentResumesLandOnce(t *testing.T) {
+func TestConcurrentRecovery_ResumesLandOnce(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	s.add("k", "a", "b")
@@ -408,7 +408,7 @@ func TestL13ConcurrentResumesLandOnce(t *testing.T) {
 	assert.EqualSlices(t, s.views["k"], []string{"a", "b"})
 }
 
-func TestL28PendingOfTheZeroRecord(t *testing.T) {
+func TestReliableMarker_PendingOfTheZeroRecord(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	got, err := whole(0).Provide(s).Call(t.Context(), "new", []string{"bad"})
@@ -416,9 +416,9 @@ func TestL28PendingOfTheZeroRecord(t *testing.T) {
 	wantOps(t, s, "read")
 }
 
-// L15: nothing is kept in memory between calls. A new value, as in another process, goes on from
+// Nothing is kept in memory between calls. A new value, as in another process, goes on from
 // what the store has.
-func TestL15NothingIsKeptBetweenCalls(t *testing.T) {
+func TestStatelessCalls_NothingIsKept(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	s.on = script(refused, "project 1", "project 2")

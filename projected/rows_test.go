@@ -25,9 +25,10 @@ func TestRowsUndisturbed(t *testing.T) {
 	assert.EqualSlices(t, s.rows["k"], []string{"a", "b"})
 }
 
-// L11, L12: one row is throttled. Its entry is Committed with that cause, and the others are
-// Projected. The call does not retry. A resume later writes exactly the row that is missing.
-func TestL11L12ThrottledRow(t *testing.T) {
+// Laws IndividualOutcomes and PartialProjections: one row is throttled. Its entry is Committed with
+// that cause, and the others are Projected. The call does not retry. A resume later writes exactly
+// the row that is missing.
+func TestIndividualOutcomes_ThrottledRow(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	s.on = script(&storeError{"throttled"}, "put b 1", "put b 2")

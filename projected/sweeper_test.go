@@ -90,9 +90,9 @@ type laterRace struct{ later }
 
 func (laterRace) Conflict() bool { return true }
 
-// L35: the sweeper waits as long as errors ask for: those of a visit, of single rows, and of the
+// The sweeper waits as long as errors ask for: those of a visit, of single rows, and of the
 // listing.
-func TestL35SweeperWaitsAsLongAsItIsAsked(t *testing.T) {
+func TestRetryHints_SweeperWaitsAsLongAsItIsAsked(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		fail map[string]error
@@ -139,9 +139,9 @@ func TestL35SweeperWaitsAsLongAsItIsAsked(t *testing.T) {
 	}
 }
 
-// L29: a key that stays pending backs off, for at most MaxBackoff. When it is done the back-off is
+// A key that stays pending backs off, for at most MaxBackoff. When it is done the back-off is
 // forgotten.
-func TestL29BackOff(t *testing.T) {
+func TestNoStarvedKeys_BackOff(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
@@ -179,8 +179,8 @@ func TestL29BackOff(t *testing.T) {
 	})
 }
 
-// L29: a key that no sweeper takes for its own is late, and not forgotten.
-func TestL29Share(t *testing.T) {
+// A key that no sweeper takes for its own is late, and not forgotten.
+func TestNoStarvedKeys_Share(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("mine", "a")
@@ -214,9 +214,9 @@ func TestVisitIsOneAttempt(t *testing.T) {
 	})
 }
 
-// L29: keys that can never be finished do not hide others, and each listing begins from the first
+// Keys that can never be finished do not hide others, and each listing begins from the first
 // key.
-func TestL29HopelessKeysHideNobody(t *testing.T) {
+func TestNoStarvedKeys_HopelessKeysHideNobody(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		for i := range 10_000 {
@@ -338,9 +338,9 @@ func TestSweeperBackOffByDefault(t *testing.T) {
 	})
 }
 
-// L30: no failure of a visit or of the listing ends the sweeper. Each is reported, and there is
+// No failure of a visit or of the listing ends the sweeper. Each is reported, and there is
 // another try in a later round.
-func TestL30NothingEndsASweeper(t *testing.T) {
+func TestSweepersSurvive_EveryFailure(t *testing.T) {
 	t.Parallel()
 	faults := map[string]func() error{
 		"failure": func() error { return refused },
@@ -379,9 +379,9 @@ func TestL30NothingEndsASweeper(t *testing.T) {
 	}
 }
 
-// L30: a hook that panics does not end the sweeper either. The next call of OnRound has the panic
+// A hook that panics does not end the sweeper either. The next call of OnRound has the panic
 // as its error.
-func TestL30PanickingHooks(t *testing.T) {
+func TestSweepersSurvive_PanickingHooks(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")

@@ -170,9 +170,9 @@ func refuse(is func(n int) bool) func(backends.At[string, int]) error {
 	}
 }
 
-// L51: what is not in the view is known to be left out. An outage leaves out nothing, and when all
+// What is not in the view is known to be left out. An outage leaves out nothing, and when all
 // is well again all entries get into the view.
-func TestL51ShownOrLeftOut(t *testing.T) {
+func TestRecordedSkips_ShownOrLeftOut(t *testing.T) {
 	t.Parallel()
 	throttled := &backends.Error{Op: "put", Class: backends.ErrRefused}
 	const all = 2000
@@ -243,8 +243,8 @@ func TestL51ShownOrLeftOut(t *testing.T) {
 	}
 }
 
-// L11: an input whose row is left out is committed, with the cause, also when it is submitted
-// again. The others are projected.
+// Law IndividualOutcomes: an input whose row is left out is committed, with the cause, also when it
+// is submitted again. The others are projected.
 func TestOutcomesOfRowsLeftOut(t *testing.T) {
 	t.Parallel()
 	s := newShelf(t)
@@ -292,8 +292,8 @@ func (m *moving) Left(ctx context.Context, key, view string) ([]backends.Left, e
 	return left, errors.Join(err, m.meanwhile(ctx, m.shelf, m.times))
 }
 
-// L51: the calls of a busy key do not keep a row out of the view, and of two sweepers that try it
-// again one adds it.
+// Law RecordedSkips: the calls of a busy key do not keep a row out of the view, and of two sweepers
+// that try it again one adds it.
 func TestRowsLeftOutOfABusyKey(t *testing.T) {
 	t.Parallel()
 	type write = projected.ProjectedWrite[*shelf, *backends.Error, string, posting, string, txLog, int]
@@ -409,7 +409,7 @@ func (o *outrun) Entries(ctx context.Context, key string, from, to int64) iter.S
 	return o.shelf.Entries(ctx, key, from, to)
 }
 
-// L13: who comes too late finds the log deleted, and has lost a race.
+// Law ConcurrentRecovery: who comes too late finds the log deleted, and has lost a race.
 func TestOvertakenByADelete(t *testing.T) {
 	t.Parallel()
 	s := newShelf(t)
@@ -433,7 +433,7 @@ func TestALargeCall(t *testing.T) {
 	}
 }
 
-// L13: who comes too late finds the entries trimmed, and has lost a race.
+// Law ConcurrentRecovery: who comes too late finds the entries trimmed, and has lost a race.
 func TestOvertakenByATrim(t *testing.T) {
 	t.Parallel()
 	s := newShelf(t)

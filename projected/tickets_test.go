@@ -63,7 +63,7 @@ func TestHungVisitDoesNotBlockCalls(t *testing.T) {
 	})
 }
 
-// L87: only the first call waits for a visit that hangs.
+// Law HangingViews: only the first call waits for a visit that hangs.
 func TestCallsDoNotEachWaitForAHungVisit(t *testing.T) {
 	onEmptyShelf(t, func(t *testing.T, s *shelf) {
 		s.commitOnly(t, 0, 1)

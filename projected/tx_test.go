@@ -98,8 +98,8 @@ func paid(n int) []posting {
 	return all
 }
 
-// L50: a commit shows its entries in its own transaction. Only if the view lacks others, they are shown
-// by a second one.
+// Law ExactlyOnceInTx: a commit shows its entries in its own transaction. Only if the view lacks
+// others, they are shown by a second one.
 func TestInTxIsOneTransaction(t *testing.T) {
 	t.Parallel()
 	b := newTxBank()
@@ -118,8 +118,8 @@ func TestInTxIsOneTransaction(t *testing.T) {
 	}
 }
 
-// L50: a view that is too slow for all entries at once gets them in parts, and the entries are
-// committed whatever it does.
+// Law ExactlyOnceInTx: a view that is too slow for all entries at once gets them in parts, and the
+// entries are committed whatever it does.
 func TestInTxSlowView(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		b := newTxBank()
@@ -192,7 +192,7 @@ func TestInTxOfAnotherDatabase(t *testing.T) {
 	}
 }
 
-// L87: a view that hangs delays the commit by only a second.
+// Law HangingViews: a view that hangs delays the commit by only a second.
 func TestInTxLetsTheCommitProceed(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		b := newTxBank()

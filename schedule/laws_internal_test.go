@@ -98,16 +98,16 @@ func combined(t *rapid.T, s Schedule, other *rapid.Generator[Schedule]) Schedule
 
 var errUsual, errOther = errors.New("usual"), errors.New("other")
 
-// L1: delays are never negative and never overflow, for 100,000 steps of any combination, and until
+// Delays are never negative and never overflow, for 100,000 steps of any combination, and until
 // the clock is at its end.
-func TestL1DelaysStayInRange(t *testing.T) {
+func TestDelayRange_NeverNegativeOrOverflowing(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		checkRange(t, schedules(3).Draw(t, "s"), durations().Draw(t, "action"))
 	})
 }
 
-func TestL1EveryConstructor(t *testing.T) {
+func TestDelayRange_EveryConstructor(t *testing.T) {
 	t.Parallel()
 	for _, d := range []time.Duration{1, longest / 2, longest} {
 		for name, s := range map[string]Schedule{
@@ -186,8 +186,8 @@ func (f *follower) step(e event) {
 	f.got = append(f.got, decision{delay, ok})
 }
 
-// L2: two runs of one schedule never affect each other, in whatever order their steps are.
-func TestL2RunsAreIndependent(t *testing.T) {
+// Two runs of one schedule never affect each other, in whatever order their steps are.
+func TestIndependentRuns_ShareNoState(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		s := schedules(3).Draw(t, "s")
@@ -218,8 +218,8 @@ func TestL2RunsAreIndependent(t *testing.T) {
 	})
 }
 
-// L2, for the race detector: several goroutines follow one schedule concurrently.
-func TestL2ConcurrentRuns(t *testing.T) {
+// For the race detector: several goroutines follow one schedule concurrently.
+func TestIndependentRuns_Concurrently(t *testing.T) {
 	t.Parallel()
 	s := Recurs(3).Then(Fixed(time.Second).Or(Linear(time.Millisecond)).ResetAfter(time.Second)).
 		And(Fibonacci(time.Millisecond)).Then(Durations(1, 2)).UpTo(time.Minute).Within(time.Hour).Capped(time.Second).
@@ -247,9 +247,9 @@ func TestL2ConcurrentRuns(t *testing.T) {
 	group.Wait()
 }
 
-// L4: jitter is uniform. The number of draws in each of ten buckets must be within 12 standard
+// The number of draws in each of ten buckets must be within 12 standard
 // deviations of a tenth.
-func TestL4JitterIsUniform(t *testing.T) {
+func TestJitter_IsUniform(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		low := rapid.Float64Range(0, 2).Draw(t, "low")
@@ -262,8 +262,8 @@ func TestL4JitterIsUniform(t *testing.T) {
 	})
 }
 
-// L4 for the source of random numbers that runs use, which cannot be seeded.
-func TestL4JitterOfRunsIsUniform(t *testing.T) {
+// This checks the source of random numbers that runs use, which cannot be seeded.
+func TestJitter_OfRunsIsUniform(t *testing.T) {
 	t.Parallel()
 	run := Spaced(time.Hour).Jittered().Start()
 	checkUniform(t, 0.8, 1.2, func() time.Duration {
@@ -294,8 +294,8 @@ func checkUniform(t interface{ Fatalf(string, ...any) }, low, high float64, draw
 	}
 }
 
-// L4: each step of each run draws one number.
-func TestL4JitterIsDrawnPerStepAndRun(t *testing.T) {
+// Each step of each run draws one number.
+func TestJitter_IsDrawnPerStepAndRun(t *testing.T) {
 	t.Parallel()
 	drawn := 0
 	count := func() float64 {

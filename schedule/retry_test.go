@@ -116,9 +116,9 @@ type later time.Duration
 func (l later) Error() string             { return "later" }
 func (l later) RetryAfter() time.Duration { return time.Duration(l) }
 
-// L35: the delay is at least as long as an error asks for, whatever the schedule says, but the
+// The delay is at least as long as an error asks for, whatever the schedule says, but the
 // schedule still ends when it should.
-func TestL35ErrorsSayWhenToRetry(t *testing.T) {
+func TestRetryHints_ErrorsSayWhenToRetry(t *testing.T) {
 	t.Parallel()
 	quick := schedule.Spaced(10 * time.Millisecond)
 	tests := []struct {
@@ -157,8 +157,8 @@ func TestL35ErrorsSayWhenToRetry(t *testing.T) {
 
 var errCause = errors.New("shutting down")
 
-// L3: with a context that has ended nothing runs, and the error is that of the context.
-func TestL3EndedBeforeTheFirstRun(t *testing.T) {
+// With a context that has ended nothing runs, and the error is that of the context.
+func TestCancellableWaits_EndedBeforeTheFirstRun(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errCause)
@@ -176,9 +176,9 @@ var followers = map[string]func(context.Context, schedule.Schedule, func(context
 	"Repeat": schedule.Repeat[int],
 }
 
-// L3: a context that ends during a delay ends that at once. The error is both the last failure and
+// A context that ends during a delay ends that at once. The error is both the last failure and
 // that of the context.
-func TestL3EndsAWait(t *testing.T) {
+func TestCancellableWaits_EndWithTheContext(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name string
@@ -223,8 +223,8 @@ func TestL3EndsAWait(t *testing.T) {
 	}
 }
 
-// L3: if the context has ended when op fails there is no further run, whatever the schedule says.
-func TestL3EndedWhenOpFails(t *testing.T) {
+// If the context has ended when op fails there is no further run, whatever the schedule says.
+func TestCancellableWaits_EndedWhenOpFails(t *testing.T) {
 	t.Parallel()
 	own := fmt.Errorf("read: %w", context.Canceled)
 	tests := []struct {
@@ -257,7 +257,7 @@ func TestL3EndedWhenOpFails(t *testing.T) {
 
 // The text of the error has the failure of an earlier run too. But the error does not wrap it,
 // because it may say something about itself that is not true of the last run.
-func TestL3EarlierFailureIsToldNotWrapped(t *testing.T) {
+func TestCancellableWaits_EarlierFailureIsToldNotWrapped(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	runs := 0
@@ -326,8 +326,8 @@ func TestSuccessInAnEndedContext(t *testing.T) {
 	}
 }
 
-// L3: the end of the context ends the runs even if there are no delays.
-func TestL3EndsRunsWithoutDelay(t *testing.T) {
+// The end of the context ends the runs even if there are no delays.
+func TestCancellableWaits_EndsRunsWithoutDelay(t *testing.T) {
 	t.Parallel()
 	for name, failure := range map[string]error{"Retry": errFailed, "Repeat": nil} {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -423,7 +423,7 @@ func TestRepeatEndsAtTheFirstError(t *testing.T) {
 	}
 }
 
-func TestL3RepeatEndsAWait(t *testing.T) {
+func TestCancellableWaits_InRepeat(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2500*ms)

@@ -13,8 +13,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// L35: jitter spreads the wait that an error asks for, and only upwards.
-func TestL35JitterSpreadsTheWaitOfAnError(t *testing.T) {
+// Jitter spreads the wait that an error asks for, and only upwards.
+func TestRetryHints_JitterSpreadsTheWaitOfAnError(t *testing.T) {
 	t.Parallel()
 	const ms = time.Millisecond
 	quick := schedule.Spaced(10 * ms)

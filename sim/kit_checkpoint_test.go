@@ -143,7 +143,7 @@ func totalIsCurrent(b *bucket, ctx context.Context, key string, j journal) error
 	return err
 }
 
-func TestL199CorrectCheckpointsPass(t *testing.T) {
+func TestCheckedCheckpoints_CorrectOnesPass(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("runs the whole kit many times")
@@ -173,7 +173,7 @@ func TestL199CorrectCheckpointsPass(t *testing.T) {
 }
 
 // No mistake needs the simulation or a lucky seed to be found, so the kits have only 20 histories.
-func TestL199WrongCheckpointsAreNamed(t *testing.T) {
+func TestCheckedCheckpoints_WrongOnesAreNamed(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("runs the whole kit many times")

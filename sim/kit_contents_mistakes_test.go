@@ -16,7 +16,7 @@ import (
 
 // Each mistake passes the parts that compare IDs, and fails the subtest "contents". The report names the law, and shows
 // the shrunk history.
-func TestL198WrongContentsAreNamed(t *testing.T) {
+func TestCheckedContents_WrongOnesAreNamed(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("runs the whole kit many times")

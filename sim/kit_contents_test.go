@@ -17,7 +17,7 @@ import (
 )
 
 // These pipelines reject inputs, remove from their views, and commit notes without a marker.
-func TestL198CorrectContentsPass(t *testing.T) {
+func TestCheckedContents_CorrectOnesPass(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name string

@@ -30,8 +30,9 @@ func upTo(n int) []int {
 	return keys
 }
 
-// L195, L201: the first request of each batch is throttled for a second.
-func TestL195WhichBatchesKeepTheirSlots(t *testing.T) {
+// Laws ThrottlingOnlyDelays and ContainedThrottling: the first request of each batch is throttled
+// for a second.
+func TestThrottlingOnlyDelays_WhichBatchesKeepTheirSlots(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		config   ferry.Config
@@ -67,8 +68,8 @@ func TestL195WhichBatchesKeepTheirSlots(t *testing.T) {
 	}
 }
 
-// L195: one batch in ten calls a service that always throttles. The others do not use Retry.
-func TestL195BatchesWithoutRetryKeepTheirSpeed(t *testing.T) {
+// One batch in ten calls a service that always throttles. The others do not use Retry.
+func TestThrottlingOnlyDelays_BatchesWithoutRetryKeepTheirSpeed(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		lanes := lanesOf(ferry.Config{}, func(ctx context.Context, key int) error {
 			time.Sleep(100 * ms)
@@ -87,8 +88,8 @@ func TestL195BatchesWithoutRetryKeepTheirSpeed(t *testing.T) {
 	})
 }
 
-// L195: a ferry that is never idle gets a burst some time after its only throttle.
-func TestL195AThrottleIsForgotten(t *testing.T) {
+// A ferry that is never idle gets a burst some time after its only throttle.
+func TestThrottlingOnlyDelays_AThrottleIsForgotten(t *testing.T) {
 	t.Parallel()
 	for after, want := range map[time.Duration]bool{29 * time.Second: false, 31 * time.Second: true} {
 		assert.RunInBubble(t, after.String(), func(t *testing.T) {
@@ -142,8 +143,8 @@ func TestAContextThatOutlivesItsBatchStillResends(t *testing.T) {
 	})
 }
 
-// L25: the timer of the window is still armed when the ferry is dropped.
-func TestL25AThrottledFerryNeedsNoClose(t *testing.T) {
+// The timer of the window is still armed when the ferry is dropped.
+func TestIdleKeysCostNothing_AThrottledFerryNeedsNoClose(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		serveRequest := func() weak.Pointer[ferry.Ferry[int, int, int]] {
 			lanes := lanesOf(ferry.Config{}, func(ctx context.Context, _ int) error {
@@ -165,8 +166,8 @@ func TestL25AThrottledFerryNeedsNoClose(t *testing.T) {
 	})
 }
 
-// L195: the first batch closes the window, and then hangs.
-func TestL195AStuckBatchDoesNotKeepTheWindowClosed(t *testing.T) {
+// The first batch closes the window, and then hangs.
+func TestThrottlingOnlyDelays_AStuckBatchDoesNotKeepTheWindowClosed(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		stuck := make(chan struct{})
 		var released atomic.Bool

@@ -47,8 +47,8 @@ func (t *table) hasRow(in input) bool {
 	return len(assert.Value(t.stored.Find(context.Background(), in.Key(), []string{in.ID()}))) == 1
 }
 
-// L195: the quota allows 12 to 15 batches a second, so the inputs fit only if they form batches.
-func TestL195InputsFormBatchesThatFitTheQuota(t *testing.T) {
+// The quota allows 12 to 15 batches a second, so the inputs fit only if they form batches.
+func TestThrottlingOnlyDelays_InputsFormBatchesThatFitTheQuota(t *testing.T) {
 	onEachPipeline(t, func(t *testing.T, open func(*server) pipeline) {
 		p := open(withQuota())
 
@@ -60,7 +60,7 @@ func TestL195InputsFormBatchesThatFitTheQuota(t *testing.T) {
 	})
 }
 
-func TestL195AThrottledViewHoldsUpNoCaller(t *testing.T) {
+func TestContainedThrottling_AViewHoldsUpNoCaller(t *testing.T) {
 	onEachPipeline(t, func(t *testing.T, open func(*server) pipeline) {
 		p := open(refusing(func(r request) bool { return r.kind == "view" && r.age < 25*time.Second }))
 
@@ -73,8 +73,8 @@ func TestL195AThrottledViewHoldsUpNoCaller(t *testing.T) {
 	})
 }
 
-// L201: a few throttled commits let each batch resend its rows, but only briefly.
-func TestL195AThrottledViewFailsNoCallerBesideThrottledCommits(t *testing.T) {
+// A few throttled commits let each batch resend its rows, but only briefly.
+func TestContainedThrottling_AViewFailsNoCallerBesideThrottledCommits(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		requests := 0
 		s := refusing(func(r request) bool {
@@ -88,8 +88,8 @@ func TestL195AThrottledViewFailsNoCallerBesideThrottledCommits(t *testing.T) {
 	})
 }
 
-// L201: the second input finds the outbox full, and writes the view before its commit.
-func TestL195AViewIsRecognizedUnderHoldingAndInAFullOutbox(t *testing.T) {
+// The second input finds the outbox full, and writes the view before its commit.
+func TestContainedThrottling_AViewIsRecognizedUnderHoldingAndInAFullOutbox(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		inserts := 0
 		table := tableBehind(refusing(func(r request) bool {
@@ -116,7 +116,7 @@ func TestL195AViewIsRecognizedUnderHoldingAndInAFullOutbox(t *testing.T) {
 	})
 }
 
-func TestL195KeysThatAreAlwaysThrottledFailNoOthers(t *testing.T) {
+func TestContainedThrottling_KeysFailNoOthers(t *testing.T) {
 	onEachPipeline(t, func(t *testing.T, open func(*server) pipeline) {
 		p := open(refusing(func(r request) bool { return r.key%10 >= 7 }))
 
@@ -126,8 +126,8 @@ func TestL195KeysThatAreAlwaysThrottledFailNoOthers(t *testing.T) {
 	})
 }
 
-// L195: the store refuses everything for 20 s, while the callers keep coming.
-func TestL195FullSpeedReturns(t *testing.T) {
+// The store refuses everything for 20 s, while the callers keep coming.
+func TestThrottlingOnlyDelays_FullSpeedReturns(t *testing.T) {
 	t.Parallel()
 	for _, after := range []time.Duration{0, time.Second, 4 * time.Second} {
 		assert.RunInBubble(t, fmt.Sprint("Retry-After ", after), func(t *testing.T) {
@@ -149,7 +149,7 @@ func overload(submit submit) (wait func()) {
 	return callers.Wait
 }
 
-func TestL195NoKeyStarves(t *testing.T) {
+func TestThrottlingOnlyDelays_NoKeyStarves(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		submit := openOutbox(t, tableBehind(withQuota()), outbox.Options{})
 		defer overload(submit)()
@@ -162,7 +162,7 @@ func TestL195NoKeyStarves(t *testing.T) {
 	})
 }
 
-func TestL195ACrashIsRepairedDuringAnOverload(t *testing.T) {
+func TestThrottlingOnlyDelays_ACrashIsRepairedDuringAnOverload(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		table := tableBehind(withQuota())
 		defer overload(openOutbox(t, table, outbox.Options{}))()
@@ -181,9 +181,9 @@ func TestL195ACrashIsRepairedDuringAnOverload(t *testing.T) {
 	})
 }
 
-// L200: a quota that is counted per second serves most requests in a burst, which is no sign of spare capacity.
+// A quota that is counted per second serves most requests in a burst, which is no sign of spare capacity.
 // The tests of the benchmarks compare the rate with a limiter's, on sliding windows too.
-func TestL195InputsFormBatchesUnderWindowsOfASecond(t *testing.T) {
+func TestBurstsRaiseNoLimit_InputsFormBatchesUnderWindowsOfASecond(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		submit := openOutbox(t, tableBehind(withFixedWindows()), outbox.Options{})
 

@@ -33,7 +33,7 @@ func replies(ctx context.Context, errs ...error) (attempts int, err error) {
 	})
 }
 
-func TestL195OnlyAThrottledRequestIsResent(t *testing.T) {
+func TestThrottlingOnlyDelays_OnlyAThrottledRequestIsResent(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		errs     []error
@@ -57,7 +57,7 @@ func TestL195OnlyAThrottledRequestIsResent(t *testing.T) {
 	}
 }
 
-func TestL195NoRequestIsResentBeforeItsRetryAfter(t *testing.T) {
+func TestThrottlingOnlyDelays_NoRequestIsResentBeforeItsRetryAfter(t *testing.T) {
 	t.Parallel()
 	for _, after := range []time.Duration{-time.Second, 0, 100 * ms, time.Second} {
 		assert.RunInBubble(t, after.String(), func(t *testing.T) {

@@ -27,7 +27,7 @@ func observe(t *testing.T, call func(context.Context) (int, error)) (ended ferry
 	return ended
 }
 
-func TestL195EachThrottleIsCountedOnce(t *testing.T) {
+func TestThrottlingOnlyDelays_EachThrottleIsCountedOnce(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		errs []error
@@ -47,7 +47,7 @@ func TestL195EachThrottleIsCountedOnce(t *testing.T) {
 	}
 }
 
-func TestL195ATimeoutNamesTheThrottling(t *testing.T) {
+func TestThrottlingOnlyDelays_ATimeoutNamesTheThrottling(t *testing.T) {
 	t.Parallel()
 	for after, perSecond := range map[time.Duration]float64{0: 50, 6 * time.Second: 1} {
 		assert.RunInBubble(t, after.String(), func(t *testing.T) {
@@ -78,7 +78,7 @@ func adviceOn(t *testing.T, start func() *server) (warnings []string) {
 	return warnings
 }
 
-func TestL134TheAdviceDependsOnRetry(t *testing.T) {
+func TestWasteIsReported_TheAdviceDependsOnRetry(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		refusal      error
@@ -108,7 +108,7 @@ func TestL134TheAdviceDependsOnRetry(t *testing.T) {
 	}
 }
 
-func TestL134AnOutageWithADriversErrorsGetsNoAdvice(t *testing.T) {
+func TestWasteIsReported_AnOutageWithADriversErrorsGetsNoAdvice(t *testing.T) {
 	t.Parallel()
 	restarts := func(r request) bool { return r.age/time.Second == 3 }
 	tests := map[string]func(request) bool{

@@ -33,7 +33,7 @@ func (i *iban) UnmarshalJSON(text []byte) error {
 
 func (r runes) MarshalText() ([]byte, error) { return []byte(string(r)), nil }
 
-func TestL37InvalidTextIsFoundInATypeThatNormalizesIt(t *testing.T) {
+func TestLosslessEncoding_InvalidTextIsFoundInATypeThatNormalizesIt(t *testing.T) {
 	t.Parallel()
 
 	const invalid email = "Zo\xeb@Example.org"
@@ -48,7 +48,7 @@ func TestL37InvalidTextIsFoundInATypeThatNormalizesIt(t *testing.T) {
 	}
 }
 
-func TestL37ValidTextMayBeReadBackInAnotherForm(t *testing.T) {
+func TestLosslessEncoding_ValidTextMayBeReadBackInAnotherForm(t *testing.T) {
 	t.Parallel()
 
 	binary := net.IP{200, 'a', 'b', 'c'}

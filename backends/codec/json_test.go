@@ -86,7 +86,7 @@ func brings[T any](v T) func(t *testing.T) {
 	}
 }
 
-func TestL37JSONCodecTakes(t *testing.T) {
+func TestLosslessEncoding_JSONCodecTakes(t *testing.T) {
 	t.Parallel()
 	count := Count(7)
 	hundred := *new(big.Int).Exp(big.NewInt(7), big.NewInt(100), nil)
@@ -133,7 +133,7 @@ func TestL37JSONCodecTakes(t *testing.T) {
 	}
 }
 
-func TestL37JSONCodecRefusesTypes(t *testing.T) {
+func TestLosslessEncoding_JSONCodecRefusesTypes(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		make func()
@@ -206,7 +206,7 @@ func encodes[T any](v T) error {
 	return err
 }
 
-func TestL37JSONCodecRefusesValues(t *testing.T) {
+func TestLosslessEncoding_JSONCodecRefusesValues(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name string
@@ -232,7 +232,7 @@ func TestL37JSONCodecRefusesValues(t *testing.T) {
 }
 
 // What an any holds is read back as encoding/json decodes it, which may be as another type.
-func TestL37JSONCodecTakesWhatAnAnyHolds(t *testing.T) {
+func TestLosslessEncoding_JSONCodecTakesWhatAnAnyHolds(t *testing.T) {
 	t.Parallel()
 	for _, v := range []any{uint64(math.MaxUint32), time.Unix(7, 0)} {
 		if err := encodes(v); err != nil {
@@ -242,7 +242,7 @@ func TestL37JSONCodecTakesWhatAnAnyHolds(t *testing.T) {
 }
 
 // Any text is either decoded with the same bytes, or refused.
-func TestL37JSONCodecOfAnyBytes(t *testing.T) {
+func TestLosslessEncoding_JSONCodecOfAnyBytes(t *testing.T) {
 	t.Parallel()
 	c := codec.JSON[[]string]()
 	pieces := rapid.SliceOf(rapid.SampledFrom([]string{"a", `\`, "\xff", `\ufffd`, "\ufffd", "ufffd", `"`, "\xe9"}))
@@ -260,7 +260,7 @@ func TestL37JSONCodecOfAnyBytes(t *testing.T) {
 	})
 }
 
-// L37: encoding/json writes deeper values than it reads.
+// Law LosslessEncoding: encoding/json writes deeper values than it reads.
 func TestJSONRefusesDeepAndCyclicValues(t *testing.T) {
 	t.Parallel()
 	nested := func(depth int) []json.RawMessage {

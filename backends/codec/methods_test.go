@@ -88,7 +88,7 @@ var fragileKinds = []kind{
 const genuine = "caf\ufffd \\ufffd"
 
 // The copy has another type than the original, so no field of it can be compared by its position.
-func TestL37OnlyTheNameDecidesForAUnion(t *testing.T) {
+func TestLosslessEncoding_OnlyTheNameDecidesForAUnion(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		c := drawCustomer(t)
@@ -117,7 +117,7 @@ func (r *restored) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-func TestL37HealthyValuesWithMethodsAreStored(t *testing.T) {
+func TestLosslessEncoding_HealthyValuesWithMethodsAreStored(t *testing.T) {
 	t.Parallel()
 	type stale struct {
 		Name nullable
@@ -162,7 +162,7 @@ func TestL37HealthyValuesWithMethodsAreStored(t *testing.T) {
 	}
 }
 
-func TestL37InvalidTextIsFoundBesideItsLookalike(t *testing.T) {
+func TestLosslessEncoding_InvalidTextIsFoundBesideItsLookalike(t *testing.T) {
 	t.Parallel()
 	tests := map[string]error{
 		"members that become one":    encodes(set{"\xff": true, "\ufffd": true}),

@@ -215,7 +215,7 @@ func drawStructKind(t *rapid.T, depth int) kind {
 }
 
 // A value is stored if and only if encoding/json reads it back equal.
-func TestL37AValueIsRefusedOrReadBackEqual(t *testing.T) {
+func TestLosslessEncoding_AValueIsRefusedOrReadBackEqual(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		for range 5 {

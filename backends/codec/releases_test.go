@@ -48,7 +48,7 @@ func (s shouted) AppendText(b []byte) ([]byte, error) {
 }
 func (f *buffered) AppendText(b []byte) ([]byte, error) { return append(b, f.Text...), nil }
 
-func TestL37JSONCodecTakesOnV1(t *testing.T) {
+func TestLosslessEncoding_JSONCodecTakesOnV1(t *testing.T) {
 	t.Parallel()
 	if jsonvalue.V2 {
 		t.Skip("this encoding/json would lose these values")
@@ -161,7 +161,7 @@ func taggedValue(a, b reflect.StructTag) any {
 }
 
 // The releases take different names from unusual tags. A type is refused if and only if this one would lose a field.
-func TestL37TagsAreReadAsEncodingJSONDoes(t *testing.T) {
+func TestLosslessEncoding_TagsAreReadAsEncodingJSONDoes(t *testing.T) {
 	t.Parallel()
 	tags := []string{"", "A", "B", "Note", "price_€", "€", "a b", "-,", "A'x", "B'x", "'A'", `A\`, "1'", "½", ",embed", ",inline",
 		",omitempty,embed", "A,embed", "€,embed", "',embed"}

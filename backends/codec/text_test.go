@@ -58,7 +58,7 @@ func (s *serial) UnmarshalText(text []byte) error {
 }
 
 // A U+FFFD makes the codec search the value. It must not take other differences for a replacement.
-func TestL37AGenuineReplacementIsValid(t *testing.T) {
+func TestLosslessEncoding_AGenuineReplacementIsValid(t *testing.T) {
 	t.Parallel()
 	withCache := &cached{text: "\ufffd\\ufffd", hash: "\xff", shared: theRegistry}
 	withCache.self = withCache
@@ -75,7 +75,7 @@ func TestL37AGenuineReplacementIsValid(t *testing.T) {
 	assert.NoError(t, encodes(state{Note: "\ufffd\\ufffd", Now: time.Now(), Any: 1, Cached: withCache, Skipped: "\xff"}))
 }
 
-func TestL37InvalidTextIsFoundBesideAGenuineReplacement(t *testing.T) {
+func TestLosslessEncoding_InvalidTextIsFoundBesideAGenuineReplacement(t *testing.T) {
 	t.Parallel()
 	type quoted struct {
 		Text string `json:",string"`
@@ -100,7 +100,7 @@ func TestL37InvalidTextIsFoundBesideAGenuineReplacement(t *testing.T) {
 	}
 }
 
-func TestL37DoubtfulTypesKeepTheValuesThatAreReadBack(t *testing.T) {
+func TestLosslessEncoding_DoubtfulTypesKeepTheValuesThatAreReadBack(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(*testing.T){
 		"an embedded AppendText":           brings(map[address]address{{netip.IPv6Loopback()}: {netip.IPv6Loopback()}}),
@@ -118,7 +118,7 @@ func TestL37DoubtfulTypesKeepTheValuesThatAreReadBack(t *testing.T) {
 	}
 }
 
-func TestL37AKeyThatIsReadInAnotherWayIsRefused(t *testing.T) {
+func TestLosslessEncoding_AKeyThatIsReadInAnotherWayIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, err := range []error{encodes(map[color]int{3: 1}), encodes(map[written]int{3: 1})} {
 		if err == nil || !strings.Contains(err.Error(), "would not be read back") {
@@ -209,7 +209,7 @@ func (u *unreadable) UnmarshalJSON([]byte) error  { return errors.ErrUnsupported
 func (l loose) MarshalJSON() ([]byte, error)     { return json.Marshal(l.held) }
 func (l *loose) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &l.held) }
 
-func TestL37OnlyInvalidTextCountsAgainstALossyMarshaler(t *testing.T) {
+func TestLosslessEncoding_OnlyInvalidTextCountsAgainstALossyMarshaler(t *testing.T) {
 	t.Parallel()
 	const valid = "\ufffd\\ufffd"
 	assert.NoError(t, encodes(unreadable{"\ufffd"}))

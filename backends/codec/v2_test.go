@@ -73,7 +73,7 @@ var v2Kinds = []kind{
 	}),
 }
 
-func TestL37JSONCodecTakesOnV2(t *testing.T) {
+func TestLosslessEncoding_JSONCodecTakesOnV2(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(*testing.T){
 		"only the newer methods":          brings(streamed{"a\ufffd"}),
@@ -99,7 +99,7 @@ func TestL37JSONCodecTakesOnV2(t *testing.T) {
 	}
 }
 
-func TestL37JSONCodecRefusesTypesOnV2(t *testing.T) {
+func TestLosslessEncoding_JSONCodecRefusesTypesOnV2(t *testing.T) {
 	t.Parallel()
 	type (
 		hidden struct {
@@ -152,7 +152,7 @@ func TestL37JSONCodecRefusesTypesOnV2(t *testing.T) {
 	}
 }
 
-func TestL37JSONCodecRefusesValuesOnV2(t *testing.T) {
+func TestLosslessEncoding_JSONCodecRefusesValuesOnV2(t *testing.T) {
 	t.Parallel()
 	const collides = "field Extra has a key that encoding/json would read as the field ID"
 	home := host{netip.MustParseAddr("10.0.0.1")}
@@ -181,4 +181,4 @@ type gateway struct{ *netip.Addr }
 func (gateway) AppendText(b []byte) ([]byte, error) { return append(b, "none"...), nil }
 func (*gateway) UnmarshalText([]byte) error         { return nil }
 
-func TestL37AnUnusedMarshalTextMayPanicOnV2(t *testing.T) { brings(gateway{})(t) }
+func TestLosslessEncoding_AnUnusedMarshalTextMayPanicOnV2(t *testing.T) { brings(gateway{})(t) }

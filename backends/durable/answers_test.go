@@ -30,7 +30,7 @@ func (m overtakenMaps) Read(ctx context.Context, key string) (durable.StoredReco
 	return m.Engine.Read(ctx, key)
 }
 
-func TestL180AnEngineThatNeedsTwoReads(t *testing.T) {
+func TestOneOrder_AnEngineThatNeedsTwoReads(t *testing.T) {
 	t.Parallel()
 	write := outbox.New(ownID, func(opened bool, id string) (bool, int, error) {
 		if !opened && id != "open" {

@@ -49,7 +49,7 @@ func (b broken) TrimLog(ctx context.Context, key string, before int64) (first in
 	switch b.defect {
 	case "Trim":
 		b.change(key, func(*mapLog) { delete(b.logs, key) })
-	case "L52 early checkpoints":
+	case "SafeTrimming: early checkpoints":
 		b.change(key, func(log *mapLog) { first, lacking = log.trimmable(before) })
 		b.early(ctx, key)
 		b.change(key, func(log *mapLog) { log.first = first })
@@ -87,13 +87,13 @@ func (b broken) CommitLog(ctx context.Context, key string, fence backends.Fence,
 				}
 			}
 		})
-	case "L45 no fence":
+	case "DenseOffsets: no fence":
 		fence = b.early(ctx, key).Fence
-	case "L45 early fence":
+	case "DenseOffsets: early fence":
 		if b.early(ctx, key).Fence == fence {
 			b.change(key, func(log *mapLog) { fence = log.fence })
 		}
-	case "L48 early registry":
+	case "EveryViewTracked: early registry":
 		var views []string
 		b.change(key, func(*mapLog) { views = b.views })
 		b.early(ctx, key)
@@ -108,22 +108,22 @@ func (b broken) CommitLog(ctx context.Context, key string, fence backends.Fence,
 
 func (b broken) MoveMark(ctx context.Context, key string, read backends.Mark, move backends.Move) (backends.Mark, error) {
 	switch b.defect {
-	case "L46 no fence":
+	case "MonotonicCheckpoints: no fence":
 		b.change(key, func(log *mapLog) { read.Fence = log.marks[read.View].Fence })
-	case "L47 early length":
+	case "DiscoverableBacklog: early length":
 		behind := move.Shown < b.early(ctx, key).Len
 		defer b.change(key, func(log *mapLog) { m := log.marks[read.View]; m.Behind = behind; log.marks[read.View] = m })
-	case "L51 no skips":
+	case "RecordedSkips: no skips":
 		move.Left = nil
 	}
 	return b.logMaps.MoveMark(ctx, key, read, move)
 }
 
 func (b broken) DeleteLog(ctx context.Context, key string, fence backends.Fence) error {
-	if b.defect == "L53 early fence in a second request" {
+	if b.defect == "AtomicDeletion: early fence in a second request" {
 		b.early(ctx, key)
 	}
-	if strings.HasPrefix(b.defect, "L53 early fence") && b.early(ctx, key).Fence == fence {
+	if strings.HasPrefix(b.defect, "AtomicDeletion: early fence") && b.early(ctx, key).Fence == fence {
 		b.change(key, func(log *mapLog) { fence = log.fence })
 	}
 	return b.logMaps.DeleteLog(ctx, key, fence)
@@ -149,7 +149,7 @@ func TestBrokenEnginesAreCaught(t *testing.T) {
 		open := func(string) broken { return broken{newLogMaps(), defect} }
 		t.Run("enginetest", func(t *testing.T) {
 			enginetest.Logs(t, open, enginetest.Options{})
-			enginetest.InTx(t, tablesOf(&txMaps{logMaps: newLogMaps(), leaks: defect == "L50 no rollback"}))
+			enginetest.InTx(t, tablesOf(&txMaps{logMaps: newLogMaps(), leaks: defect == "ExactlyOnceInTx: no rollback"}))
 		})
 		if !strings.Contains(defect, " ") { // With the default codecs and inputs.
 			t.Run("sim", sim.ForLogStore(func(*testing.T) *storetest.NameLogs { return durable.NewLog[string, int, string, string](open("")) }).Test)
@@ -166,9 +166,9 @@ func TestBrokenEnginesAreCaught(t *testing.T) {
 	all := "simulation"
 	for defect, check := range map[string]string{
 		"Trim": "trimmed", "Drop": "dropped_views", "Lag": "late_views", "Keys": "listings", "Register": "registered_views", "Commit": "identities",
-		"L45 no fence": "stale_writes", "L46 no fence": "stale_writes", "L47 early length": "move_races_commit", "L48 early registry": "register_races_commit",
-		"L50 no rollback": "refused_for_now", "L51 no skips": "left_out", "L52 early checkpoints": "skip_races_trim", "L53 early fence": "delete_races_commit",
-		"L45 early fence": "delete_races_commit", "L53 early fence in a second request": "delete_races_commit", "early state": "one_moment",
+		"DenseOffsets: no fence": "stale_writes", "MonotonicCheckpoints: no fence": "stale_writes", "DiscoverableBacklog: early length": "move_races_commit", "EveryViewTracked: early registry": "register_races_commit",
+		"ExactlyOnceInTx: no rollback": "refused_for_now", "RecordedSkips: no skips": "left_out", "SafeTrimming: early checkpoints": "skip_races_trim", "AtomicDeletion: early fence": "delete_races_commit",
+		"DenseOffsets: early fence": "delete_races_commit", "AtomicDeletion: early fence in a second request": "delete_races_commit", "early state": "one_moment",
 	} {
 		all += "|" + check
 		cores := []string{"2"}

@@ -15,7 +15,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L32, L44, L45, L46, L47, L48, L51, L52 and L53: see storetest.Logs.
+// Laws UniqueFences, UniqueIDs, DenseOffsets, MonotonicCheckpoints, DiscoverableBacklog,
+// EveryViewTracked, RecordedSkips, SafeTrimming and AtomicDeletion: see storetest.Logs.
 func TestLogs(t *testing.T) {
 	t.Parallel()
 	enginetest.Logs(t, func(string) durable.LogEngine { return newLogMaps() }, enginetest.Options{})
@@ -111,7 +112,7 @@ func TestTrimmedWhileItIsRead(t *testing.T) {
 }
 
 // TestLogsKeepNothingThatWouldGetLost: what cannot be stored as it is, is refused before anything
-// is sent. L37.
+// is sent (law LosslessEncoding).
 func TestLogsKeepNothingThatWouldGetLost(t *testing.T) {
 	t.Parallel()
 	engine := newLogMaps()

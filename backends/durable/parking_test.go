@@ -13,9 +13,9 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L63: a parked record is tried again also if this build cannot decode it, nor what another program
+// A parked record is tried again also if this build cannot decode it, nor what another program
 // has written for a refusal.
-func TestL63UnparkDecodesNothing(t *testing.T) {
+func TestParkingLosesNothing_UnparkDecodesNothing(t *testing.T) {
 	t.Parallel()
 	ctx, engine := t.Context(), newMaps()
 	store := durable.New[string](engine, func(n int) int { return n })

@@ -78,8 +78,8 @@ var enter = projected.OnLogs(func(line string) string { return line },
 	func(n int, line string, _ int64) (int, string, int, bool) { return n + 1, line, n, true },
 	func(backends.At[string, string]) int { return -1 }, schedule.Stop(), lines)
 
-// L50: commits and moves write the view of an engine that has transactions for it.
-func TestL50Transactions(t *testing.T) {
+// Commits and moves write the view of an engine that has transactions for it.
+func TestExactlyOnceInTx_Transactions(t *testing.T) {
 	t.Parallel()
 	engine := &txMaps{logMaps: newLogMaps()}
 	s := durable.NewLog[string, int, string, string](engine)

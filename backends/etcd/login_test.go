@@ -78,8 +78,8 @@ func readAtOnce(ctx context.Context, engine durable.Engine) []error {
 	return errs
 }
 
-// L146: some rejections arrive while the login runs, and some after it.
-func TestL146LateRejectionsCauseNoLogin(t *testing.T) {
+// Some rejections arrive while the login runs, and some after it.
+func TestLearnersAndLogins_LateRejectionsCauseNoLogin(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := &slowLogins{rejectionDelay: 100 * time.Millisecond}
@@ -93,8 +93,8 @@ func TestL146LateRejectionsCauseNoLogin(t *testing.T) {
 	})
 }
 
-// L146: for some time after each login, the servers that get the requests have not applied it, and reject its token.
-func TestL146LaggingServersCauseNoLogin(t *testing.T) {
+// For some time after each login, the servers that get the requests have not applied it, and reject its token.
+func TestLearnersAndLogins_LaggingServersCauseNoLogin(t *testing.T) {
 	t.Parallel()
 	for _, lag := range []time.Duration{time.Millisecond, 100 * time.Millisecond, 800 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
@@ -125,8 +125,8 @@ func TestL146LaggingServersCauseNoLogin(t *testing.T) {
 	}
 }
 
-// L146: every caller's deadline is shorter than a login.
-func TestL146ALoginOutlivesItsCallers(t *testing.T) {
+// Every caller's deadline is shorter than a login.
+func TestLearnersAndLogins_ALoginOutlivesItsCallers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := &slowLogins{}
@@ -142,8 +142,8 @@ func TestL146ALoginOutlivesItsCallers(t *testing.T) {
 	})
 }
 
-// L146: the callers share a failure, and later ones do not inherit it.
-func TestL146AFailedLoginIsNotKept(t *testing.T) {
+// The callers share a failure, and later ones do not inherit it.
+func TestLearnersAndLogins_AFailedLoginIsNotKept(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := &slowLogins{}
@@ -161,8 +161,8 @@ func TestL146AFailedLoginIsNotKept(t *testing.T) {
 	})
 }
 
-// L146: the first request is rejected once. What counts is how old its token was when it was sent.
-func TestL146ATokenIsJudgedWhenItIsSent(t *testing.T) {
+// The first request is rejected once. What counts is how old its token was when it was sent.
+func TestLearnersAndLogins_ATokenIsJudgedWhenItIsSent(t *testing.T) {
 	t.Parallel()
 
 	for age, wantLogins := range map[time.Duration]int64{3*time.Second - time.Millisecond: 0, 3 * time.Second: 1} {
@@ -189,8 +189,8 @@ func TestL146ATokenIsJudgedWhenItIsSent(t *testing.T) {
 	}
 }
 
-// L146: the token is revoked just after the login. The link is slow, and the calls still end within the default timeout.
-func TestL146ARevokedNewTokenIsReplaced(t *testing.T) {
+// The token is revoked just after the login. The link is slow, and the calls still end within the default timeout.
+func TestLearnersAndLogins_ARevokedNewTokenIsReplaced(t *testing.T) {
 	t.Parallel()
 
 	synctest.Test(t, func(t *testing.T) {

@@ -177,7 +177,7 @@ func answered(answer bool, err error) error {
 }
 
 // For each fault and each operation, the error has the right class and cause, and the store shows
-// what the class says. This is L33.
+// what the class says (law ThreeOutcomes).
 func TestFaultsAreTrue(t *testing.T) {
 	t.Parallel()
 	tests := []struct {

@@ -89,7 +89,7 @@ func TestLatencyOfAPut(t *testing.T) {
 }
 
 // If the context ends during a latency, the call fails at once with an unknown outcome, and some of
-// the writes were carried out. This is L33.
+// the writes were carried out (law ThreeOutcomes).
 func TestContextEndsOnTheWay(t *testing.T) {
 	t.Parallel()
 	for _, o := range operations {

@@ -32,7 +32,7 @@ func drawMix(t *rapid.T, op string, writes bool) faults.Mix {
 
 // Random calls are made with a random plan. A write without an error is in the store when it
 // returns. A write that failed with a conflict or was refused is never there, not even after all
-// late writes were carried out. This is L33.
+// late writes were carried out (law ThreeOutcomes).
 func TestClassesAreTrue(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

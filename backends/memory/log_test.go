@@ -11,7 +11,8 @@ import (
 	"github.com/goferry/goferry/backends/memory"
 )
 
-// L32, L44, L45, L46, L47, L48, L51, L52 and L53: see storetest.Logs.
+// Laws UniqueFences, UniqueIDs, DenseOffsets, MonotonicCheckpoints, DiscoverableBacklog,
+// EveryViewTracked, RecordedSkips, SafeTrimming and AtomicDeletion: see storetest.Logs.
 func TestLogs(t *testing.T) {
 	t.Parallel()
 	storetest.Logs(t, func() storetest.Ledger { return memory.NewLogOf[storetest.Ledger]() })

@@ -98,7 +98,8 @@ func TestViewErrors(t *testing.T) {
 	}
 }
 
-// L96: a commit is acknowledged only if it has its entries and waits for a journaled majority.
+// Law ViewsCannotFakeACommit: a commit is acknowledged only if it has its entries and waits for a
+// journaled majority.
 func TestViewCannotWeakenTheCommit(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet, unsafeClient())

@@ -21,7 +21,7 @@ import (
 )
 
 // Its cases have deadlines, so each gets the server to itself.
-func TestL89Isolation(t *testing.T) {
+func TestIsolationOfKeys_WhileManyAreStuck(t *testing.T) {
 	var server sync.Mutex
 	isolation.Run(t, isolation.Store{
 		Open: func(t *testing.T) goferry.DB {
@@ -60,7 +60,7 @@ func TestL89Isolation(t *testing.T) {
 }
 
 // It is not parallel, because its load needs the server, which has only one failpoint.
-func TestL122Recovery(t *testing.T) {
+func TestRecoveryOfStores_AfterEachFault(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a minute")
 	}

@@ -24,7 +24,7 @@ func twoProcesses(t *testing.T) (first, second *handle) {
 	return first, first.another(t, replicaSet)
 }
 
-// L48: the commit has read the registry already.
+// Law EveryViewTracked: the commit has read the registry already.
 func TestRegisterDuringAFirstCommit(t *testing.T) {
 	t.Parallel()
 	a, b := twoProcesses(t)
@@ -33,7 +33,7 @@ func TestRegisterDuringAFirstCommit(t *testing.T) {
 	a.wantLag(t, "late", 1, 1)
 }
 
-// L48: the commit has read the registry, and not yet begun its transaction.
+// Law EveryViewTracked: the commit has read the registry, and not yet begun its transaction.
 func TestRegisterBeforeAFirstCommit(t *testing.T) {
 	t.Parallel()
 	a, b := twoProcesses(t)
@@ -85,7 +85,8 @@ func TestCommitsDuringACatchUp(t *testing.T) {
 	a.wantLag(t, "v", 1, a.read(t, "k").Len-1)
 }
 
-// L95: the first process stops just before its commit, until the second has ended its transaction.
+// Law AbandonedTransactions: the first process stops just before its commit, until the second has
+// ended its transaction.
 func TestFrozenProcess(t *testing.T) {
 	t.Parallel()
 	a := newDB(t, replicaSet)
@@ -202,8 +203,8 @@ func (h *handle) documents(t *testing.T) int64 {
 	return n
 }
 
-// L84: a commit waits for a trim of its own process, which would abort the transaction that it shares.
-// If the trim hangs, the commit soon stops waiting and is sent.
+// Law StuckKeys: a commit waits for a trim of its own process, which would abort the transaction that
+// it shares. If the trim hangs, the commit soon stops waiting and is sent.
 func TestCommitsWaitForATrim(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)

@@ -33,7 +33,7 @@ func (h *handle) requests() (all int) {
 
 func (h *handle) expirer() durable.Expirer { return h.logs.(durable.Expirer) }
 
-// L167.
+// Law BoundedCostOfRemoval.
 func TestRemovalsShareRequests(t *testing.T) {
 	servicetest.RemovalCost(t, 5, func(t *testing.T) (goferry.DB, func() int) {
 		h := newDB(t, replicaSet)
@@ -41,7 +41,7 @@ func TestRemovalsShareRequests(t *testing.T) {
 	})
 }
 
-// L166.
+// Law SharedCleanups.
 func TestConcurrentCleanups(t *testing.T) {
 	t.Parallel()
 	concurrentCleanups(t, newDB(t, replicaSet))
@@ -57,7 +57,7 @@ func concurrentCleanups(t *testing.T, h *handle) {
 	assert.Equal(t, len(partitions), remaining)
 }
 
-// L166: in one transaction, both deletions would see the log, and both would succeed.
+// Law SharedCleanups: in one transaction, both deletions would see the log, and both would succeed.
 func TestTwoDeletionsOfALogInOneBatch(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
@@ -142,7 +142,7 @@ func TestShortLogsWithLargeEntriesExpire(t *testing.T) {
 	all.Wait()
 }
 
-// L52: a view that has yet to get its checkpoint holds up a shared trim.
+// Law SafeTrimming: a view that has yet to get its checkpoint holds up a shared trim.
 func TestASharedExpirySeesANewView(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
@@ -168,7 +168,7 @@ func TestCommitDuringAShortDeletion(t *testing.T) {
 	assert.Equal(t, len(page), 3)
 }
 
-// L166.
+// Law SharedCleanups.
 func TestRemovalThroughAnOutage(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, mongotest.Config{})

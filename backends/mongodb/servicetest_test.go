@@ -19,7 +19,7 @@ func TestServiceCalls(t *testing.T) {
 	servicetest.Run(t, servicetest.Store{Open: func(t *testing.T) goferry.DB { return newDB(t, replicaSet) }})
 }
 
-// L101: these calls read the document that has the state.
+// Law ReadsWithoutState: these calls read the document that has the state.
 func TestOnlyReadLogReceivesTheState(t *testing.T) {
 	t.Parallel()
 	var meter proxy.Meter

@@ -156,7 +156,7 @@ func readsReplicate(t *testing.T, c *mongotest.Cluster, shards int) {
 // It is not parallel, so that no other test writes to the oplog.
 func TestReadsReplicate(t *testing.T) { readsReplicate(t, replicaSet, 1) }
 
-// L49: the server's work for a call does not depend on the length of the log.
+// Law BoundedWork: the server's work for a call does not depend on the length of the log.
 func TestCallsCostTheirBatch(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)

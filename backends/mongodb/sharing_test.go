@@ -182,7 +182,7 @@ func (h *handle) staysOnOneShard(t *testing.T) error {
 }
 
 // shardOutage kills the shard that has the view's collection, and calls more of its keys than the client
-// has connections. A key on another shard must stay writable while they wait (L84).
+// has connections. A key on another shard must stay writable while they wait (law StuckKeys).
 func shardOutage(t *testing.T, c *mongotest.Cluster) {
 	h := connect(t, c.URI(""), newName())
 	command(t, h.admin(), `{"enableSharding": %q, "primaryShard": "shard1"}`, h.database.Name())
@@ -240,8 +240,8 @@ func TestPollsCommitNothing(t *testing.T) {
 	}
 }
 
-// L60: monitoring agrees with the confirmed lag and commits nothing, whereas WaitIdle rules out a
-// deposed primary.
+// Law StoredLag: monitoring agrees with the confirmed lag and commits nothing, whereas WaitIdle
+// rules out a deposed primary.
 func TestHealthCommitsNothing(t *testing.T) {
 	t.Parallel()
 	h, ctx := newDB(t, replicaSet), t.Context()
@@ -295,7 +295,8 @@ func TestHotKeyIsFair(t *testing.T) {
 	all.Wait()
 }
 
-// L122: a view catches up in shared transactions, and only the key whose write is invalid is set apart.
+// Law RecoveryOfStores: a view catches up in shared transactions, and only the key whose write is
+// invalid is set apart.
 func TestCatchUpsShare(t *testing.T) {
 	h, ctx := newDB(t, replicaSet), t.Context()
 	assert.Must(t, errors.Join(h.logs.Register(ctx, "v"), h.database.CreateCollection(ctx, "rows")))

@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
-// writesThrough is a part of the conformance tests. It includes L177.
+// writesThrough is a part of the conformance tests. It includes law AllOrNothing.
 func writesThrough(t *testing.T, h *handle) {
 	engine := h.Kind("test")
 	commits := func() int {

@@ -46,8 +46,8 @@ func leadsTo(conn *pgxpool.Conn, p *proxy.Proxy) bool {
 	return conn.Conn().PgConn().Conn().RemoteAddr().(*net.TCPAddr).Port == p.Addr().Port
 }
 
-// L145: the link becomes slow, and no connection is dead. The pool keeps every connection that it had.
-func TestL145ASlowLinkClosesNoConnection(t *testing.T) {
+// The link becomes slow, and no connection is dead. The pool keeps every connection that it had.
+func TestTheApplicationsPool_ASlowLinkClosesNoConnection(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for a slow link")
@@ -114,9 +114,9 @@ func TestL145ASlowLinkClosesNoConnection(t *testing.T) {
 	})
 }
 
-// L145: half the connections of a pool drop packets. The first call that meets one has them all
+// Half the connections of a pool drop packets. The first call that meets one has them all
 // replaced, and the application keeps the others.
-func TestL145OnlyDeadConnectionsAreClosed(t *testing.T) {
+func TestTheApplicationsPool_OnlyDeadConnectionsAreClosed(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for connections to be found dead")
@@ -186,9 +186,9 @@ func TestL145OnlyDeadConnectionsAreClosed(t *testing.T) {
 	}
 }
 
-// L83: every connection of the pool drops packets, as after a failover, while new ones work. They
+// Every connection of the pool drops packets, as after a failover, while new ones work. They
 // are either pinged before their next use, or used at once.
-func TestL83DeadConnections(t *testing.T) {
+func TestBoundedSharedCalls_DeadConnections(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("waits for connections to be found dead")
@@ -236,8 +236,8 @@ func (l slowLink) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// L83: the server is idle while its reply, which fits the socket's buffer, arrives for 3 s.
-func TestL83LargeReplyOnASlowLink(t *testing.T) {
+// The server is idle while its reply, which fits the socket's buffer, arrives for 3 s.
+func TestBoundedSharedCalls_LargeReplyOnASlowLink(t *testing.T) {
 	t.Parallel()
 	e := newDB(t, func(c *pgxpool.Config) {
 		c.ConnConfig.AfterNetConnect = func(_ context.Context, _ *pgconn.Config, conn net.Conn) (net.Conn, error) { return slowLink{conn}, nil }

@@ -24,8 +24,8 @@ func wantMissingIndexes(t *testing.T, err error, indexes string) {
 	}
 }
 
-// L161: the list comes from the catalog, so the test fails if a migration adds a unique index that Open does not check.
-func TestL161EveryUniqueIndexIsRequired(t *testing.T) {
+// The list comes from the catalog, so the test fails if a migration adds a unique index that Open does not check.
+func TestUniqueIndexes_EachIsRequired(t *testing.T) {
 	t.Parallel()
 
 	config := newSchema(t)
@@ -56,8 +56,7 @@ const partitionEntries = `ALTER TABLE SCHEMA.entry RENAME TO old;
 	CREATE TABLE SCHEMA.odd PARTITION OF SCHEMA.entry FOR VALUES WITH (MODULUS 2, REMAINDER 1);
 	ALTER TABLE SCHEMA.entry ADD PRIMARY KEY (log, pos);`
 
-// L161.
-func TestL161OnlyAnEquivalentIndexCounts(t *testing.T) {
+func TestUniqueIndexes_OnlyAnEquivalentIndexCounts(t *testing.T) {
 	t.Parallel()
 
 	const drop = "DROP INDEX SCHEMA.entry_id;"
@@ -102,9 +101,9 @@ func TestL161OnlyAnEquivalentIndexCounts(t *testing.T) {
 	}
 }
 
-// L161: a concurrent build that fails leaves its index behind, marked as invalid. The test has a database of its own,
+// A concurrent build that fails leaves its index behind, marked as invalid. The test has a database of its own,
 // because such a build waits for the transactions of other tests.
-func TestL161InvalidIndexes(t *testing.T) {
+func TestUniqueIndexes_Invalid(t *testing.T) {
 	t.Parallel()
 
 	ctx, config := t.Context(), postgres.Config{}

@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L81: logical replication copies the rows, and leaves each sequence at its start.
+// Law LaggingSequences: logical replication copies the rows, and leaves each sequence at its start.
 func TestSequenceBehind(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"fence", "view_row_seq", "log_id_seq", "log_view_id_seq"} {

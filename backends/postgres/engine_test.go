@@ -6,7 +6,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 )
 
-// Writes that share a statement do the same as writes that come one by one. This is L39.
+// Writes that share a statement do the same as writes that come one by one (law Isolation).
 func TestBatches(t *testing.T) {
 	t.Parallel()
 	together := newDB(t, nil)

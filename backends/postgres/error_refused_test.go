@@ -104,7 +104,8 @@ func TestTooLarge(t *testing.T) {
 }
 
 // The encoding of a database lacks a letter in one key of a group, and only the server can tell.
-// The other keys are written, with a few more statements, and not with one for each. This is L39.
+// The other keys are written, with a few more statements, and not with one for each
+// (law Isolation).
 func TestPoison(t *testing.T) {
 	t.Parallel()
 	name := fmt.Sprint("latin", schemas.Add(1))

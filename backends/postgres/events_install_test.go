@@ -10,8 +10,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L162: the new view replaces that of release 0.8 in place, and takes no reader's access away, even an indirect one.
-func TestL162UpgradeOfTheView(t *testing.T) {
+// The new view replaces that of release 0.8 in place, and takes no reader's access away, even an indirect one.
+func TestAHarmlessSQLView_Upgrade(t *testing.T) {
 	t.Parallel()
 
 	const columns = `SELECT string_agg(concat_ws(' ', attname, atttypid, attcollation), ', ' ORDER BY attnum)
@@ -52,8 +52,7 @@ func TestL162UpgradeOfTheView(t *testing.T) {
 	}
 }
 
-// L162.
-func TestL162TheViewWorksInOtherEncodings(t *testing.T) {
+func TestAHarmlessSQLView_WorksInOtherEncodings(t *testing.T) {
 	t.Parallel()
 
 	// These events read the same in every encoding.

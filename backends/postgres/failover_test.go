@@ -60,15 +60,16 @@ func (c *cluster) promote() {
 	c.pool.Reset()
 }
 
-// L130: the process keeps running, and delivers nothing for a debit that the standby lacks.
+// Law NoDeliveryOutlivesItsSender: the process keeps running, and delivers nothing for a debit that
+// the standby lacks.
 func TestNoDeliveryOutlivesItsSender(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	servicetest.Failover(t, servicetest.Cluster{DB: open(t, c.pool, postgres.Config{}), Detach: func() { c.detach() }, Promote: c.promote})
 }
 
-// L32: a standby is promoted without the last writes, and its sequence repeats their fences. The
-// process that made them keeps running, and must not build on them.
+// Law UniqueFences: a standby is promoted without the last writes, and its sequence repeats their
+// fences. The process that made them keeps running, and must not build on them.
 func TestFailoverRepeatsNoFence(t *testing.T) {
 	t.Parallel()
 	ctx, config, c := t.Context(), postgres.Config{}, newCluster(t)
@@ -109,7 +110,7 @@ func TestFailoverRepeatsNoFence(t *testing.T) {
 	assert.Equal(t, printed(sum, err, len(assert.Value(otherService.History(ctx, "k", 0, 10)))), "10 <nil> 3")
 }
 
-// L32: tables that are recreated on a running server, as by pg_restore, repeat their fences too.
+// Law UniqueFences: tables that are recreated on a running server, as by pg_restore, repeat their fences too.
 func TestRestoreRepeatsNoFence(t *testing.T) {
 	t.Parallel()
 	ctx, config := t.Context(), newSchema(t)

@@ -23,7 +23,7 @@ type inSchema struct {
 	schema string
 }
 
-func TestL89Isolation(t *testing.T) {
+func TestIsolationOfKeys_WhileManyAreStuck(t *testing.T) {
 	t.Parallel()
 	isolation.Run(t, isolation.Store{
 		Open: func(t *testing.T) goferry.DB {
@@ -67,7 +67,7 @@ const slowCommits = `
 
 // With round trips of 10 ms, four connections carry 130 single transactions a second. It is not parallel,
 // because its load needs the server.
-func TestL122Recovery(t *testing.T) {
+func TestRecoveryOfStores_AfterEachFault(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a minute")
 	}

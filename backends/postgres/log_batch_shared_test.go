@@ -171,9 +171,9 @@ func TestSharedFailureAffectsOneKey(t *testing.T) {
 	}
 }
 
-// L122: the server names the statement that fails a transaction of 32 keys. Only its key is set apart, and
+// The server names the statement that fails a transaction of 32 keys. Only its key is set apart, and
 // the others stay together.
-func TestL122FailedTransactionStaysShared(t *testing.T) {
+func TestRecoveryOfStores_FailedTransactionStaysShared(t *testing.T) {
 	t.Parallel()
 	s := onFourConnections(t, storetest.Patience)
 	submit(t, s.pipelineOf(inBatch), 32, "a")

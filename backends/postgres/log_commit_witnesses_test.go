@@ -19,7 +19,8 @@ func witnessing(ctx context.Context, witnesses ...*hint.Witness) context.Context
 	return hint.With(ctx, hint.Commit{Witnesses: witnesses})
 }
 
-// L130: every way to commit checks its witnesses. One connection shows that a refusal affects no later commit.
+// Law NoDeliveryOutlivesItsSender: every way to commit checks its witnesses. One connection shows that a
+// refusal affects no later commit.
 func TestWitnesses(t *testing.T) {
 	t.Parallel()
 	checksWitnesses(t, newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) { c.MaxConns = 1 }))

@@ -14,8 +14,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L110: after the procedure in the package comment, no file of a table, an index or the statistics holds a
-// deleted value, even if no row is left from which to compute new statistics.
+// Law ErasureInTheDatabasesFiles: after the procedure in the package comment, no file of a table, an index
+// or the statistics holds a deleted value, even if no row is left from which to compute new statistics.
 func TestErasedValuesLeaveTheFiles(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
-// L166. The restart also gives every log another fence.
+// Law SharedCleanups. The restart also gives every log another fence.
 func TestRemovalThroughAnOutage(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -45,7 +45,7 @@ func storeLog(t *testing.T, e durable.LogEngine, key string, length int) backend
 	return fence
 }
 
-// L166.
+// Law SharedCleanups.
 func TestConcurrentCleanups(t *testing.T) {
 	t.Parallel()
 	for name, set := range modes {
@@ -59,7 +59,7 @@ func TestConcurrentCleanups(t *testing.T) {
 	wantLogs(t, db, storetest.ExpiresTogether(t, db.Engine("test")))
 }
 
-// L167. Without sharing, each key would take at least six round trips.
+// Law BoundedCostOfRemoval. Without sharing, each key would take at least six round trips.
 func TestRemovalsShareRoundTrips(t *testing.T) {
 	servicetest.RemovalCost(t, 2, func(t *testing.T) (goferry.DB, func() int) {
 		var sent statements
@@ -68,7 +68,7 @@ func TestRemovalsShareRoundTrips(t *testing.T) {
 	})
 }
 
-// L53: a checkpoint is created while the deletion of its log waits for the lock.
+// Law AtomicDeletion: a checkpoint is created while the deletion of its log waits for the lock.
 func TestDeleteWhileAKeyIsRegistered(t *testing.T) {
 	t.Parallel()
 	r := newRace(t)
@@ -84,7 +84,7 @@ func TestDeleteWhileAKeyIsRegistered(t *testing.T) {
 	wantLogs(t, r.db, 0)
 }
 
-// L53: the deletion of a short log finishes interrupted ones too, but only those of its own kind.
+// Law AtomicDeletion: the deletion of a short log finishes interrupted ones too, but only those of its own kind.
 func TestAShortDeletionFinishesAnInterruptedOne(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, nil)
@@ -105,7 +105,7 @@ func TestAShortDeletionFinishesAnInterruptedOne(t *testing.T) {
 	wantLogs(t, db, 0)
 }
 
-// L53: a deletion that has detached its log must not report that nothing was written.
+// Law AtomicDeletion: a deletion that has detached its log must not report that nothing was written.
 func TestAFailedPurgeIsAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, nil)
@@ -124,8 +124,8 @@ func TestAFailedPurgeIsAnUnknownOutcome(t *testing.T) {
 	wantLogs(t, db, 0)
 }
 
-// L53: concurrent deletions share their work, but none succeeds before its own entries are gone. A foreign key that
-// pins one entry of each log shows that without a race.
+// Law AtomicDeletion: concurrent deletions share their work, but none succeeds before its own entries are gone. A
+// foreign key that pins one entry of each log shows that without a race.
 func TestConcurrentDeletionsAwaitTheirPurges(t *testing.T) {
 	t.Parallel()
 
@@ -171,7 +171,7 @@ func TestConcurrentDeletionsAwaitTheirPurges(t *testing.T) {
 	}
 }
 
-// L166: the other keys of a shared cleanup do not wait for a key that another session has locked.
+// Law SharedCleanups: the other keys of a shared cleanup do not wait for a key that another session has locked.
 func TestALockedKeyDelaysNoOtherCleanup(t *testing.T) {
 	t.Parallel()
 	const keys = 40

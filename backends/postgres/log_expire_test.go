@@ -8,8 +8,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L111: forgetting an ID does not lock the log, so it must never trim, as it would in a log that has
-// been replaced since the entry was read.
+// Law RetentionByAge: forgetting an ID does not lock the log, so it must never trim, as it would in
+// a log that has been replaced since the entry was read.
 func TestForgettingLocksNoLog(t *testing.T) {
 	t.Parallel()
 	ctx, db, body := t.Context(), newDB(t, nil), []byte("body")

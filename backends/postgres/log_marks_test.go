@@ -12,8 +12,9 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L47, L98: commits advance, flag and return the marks of their own kind, alone or in a shared statement.
-// They neither lock nor return those of a dropped view, and do not lock one with a backlog.
+// Laws DiscoverableBacklog and JointCheckpoints: commits advance, flag and return the marks of their own
+// kind, alone or in a shared statement. They neither lock nor return those of a dropped view, and do not
+// lock one with a backlog.
 func TestMarksOfCommits(t *testing.T) {
 	t.Parallel()
 	type commit struct {

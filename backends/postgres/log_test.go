@@ -16,8 +16,9 @@ import (
 	"github.com/goferry/goferry/backends/postgres"
 )
 
-// L32, L44, L45, L46, L47, L48, L51, L52 and L53: see storetest.Logs. Its stores
-// are kinds of one schema, with the same keys and the same views, which never meet: L39.
+// Laws UniqueFences, UniqueIDs, DenseOffsets, MonotonicCheckpoints, DiscoverableBacklog,
+// EveryViewTracked, RecordedSkips, SafeTrimming and AtomicDeletion: see storetest.Logs. Its stores
+// are kinds of one schema, with the same keys and the same views, which never meet (law Isolation).
 func TestLogs(t *testing.T) {
 	t.Parallel()
 	config := newSchema(t)
@@ -82,7 +83,7 @@ func (r race) wantBehind(view string, shown int64) {
 	}
 }
 
-// L48: a view is registered while a commit that creates a key is not committed yet.
+// Law EveryViewTracked: a view is registered while a commit that creates a key is not committed yet.
 func TestRegisterAfterACommit(t *testing.T) {
 	t.Parallel()
 	r := newRace(t)
@@ -91,8 +92,8 @@ func TestRegisterAfterACommit(t *testing.T) {
 	r.wantBehind("late", 0)
 }
 
-// L49: a read, a commit and a move fetch as many rows of each table from a log with 10,000 entries
-// as from one with 100.
+// Law BoundedWork: a read, a commit and a move fetch as many rows of each table from a log with
+// 10,000 entries as from one with 100.
 func TestLogsCostTheirBatches(t *testing.T) {
 	t.Parallel()
 	fetched := func(length int) string {

@@ -29,7 +29,7 @@ func (r race) show(log backends.Log[int, string, string], move backends.Move) {
 	}
 }
 
-// L52: a view is registered while a log is being trimmed. It begins where the log does.
+// Law SafeTrimming: a view is registered while a log is being trimmed. It begins where the log does.
 func TestRegisterWhileTrimming(t *testing.T) {
 	t.Parallel()
 	r := newRace(t)
@@ -41,7 +41,7 @@ func TestRegisterWhileTrimming(t *testing.T) {
 	}
 }
 
-// L53: a log is deleted while a view that is being registered makes its mark.
+// Law AtomicDeletion: a log is deleted while a view that is being registered makes its mark.
 func TestDeleteWhileRegistering(t *testing.T) {
 	t.Parallel()
 	r := newRace(t)
@@ -55,8 +55,8 @@ func TestDeleteWhileRegistering(t *testing.T) {
 	}
 }
 
-// L52: after a vacuum, what was trimmed makes room for as much again. It is not parallel, because a
-// vacuum leaves what an open transaction of another test could still see.
+// Law SafeTrimming: after a vacuum, what was trimmed makes room for as much again. It is not
+// parallel, because a vacuum leaves what an open transaction of another test could still see.
 func TestTrimMakesRoom(t *testing.T) {
 	const entries = 3000
 	r := newRace(t)

@@ -121,7 +121,8 @@ func (s *shownLogs) firstEntry(t *testing.T) backends.Log[int, string, string] {
 	return assert.Value(s.Read(t.Context(), "k"))
 }
 
-// L173: a statement-level trigger fires even for an insert of no rows, so only a rollback hides a conflict from it.
+// Law ViewsEndBeforeTheCommit: a statement-level trigger fires even for an insert of no rows, so only a rollback
+// hides a conflict from it.
 func TestAConflictLeavesNoTraceOfATrigger(t *testing.T) {
 	t.Parallel()
 	s := onFourConnections(t, storetest.Patience)
@@ -142,7 +143,8 @@ func TestAConflictLeavesNoTraceOfATrigger(t *testing.T) {
 	assert.Equal(t, fmt.Sprint(fired()), "[1]")
 }
 
-// L173: each of three inserts stays below the server's limit of 1.25 s, and together they exceed the view's 2 s.
+// Law ViewsEndBeforeTheCommit: each of three inserts stays below the server's limit of 1.25 s, and together they
+// exceed the view's 2 s.
 func TestTheInsertsOfAViewShareOneTimeLimit(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -161,7 +163,8 @@ func TestTheInsertsOfAViewShareOneTimeLimit(t *testing.T) {
 	assert.Equal(t, fmt.Sprint(texts(t, s.db.In("SELECT id FROM SCHEMA.shown WHERE id = '1'"))), "[]")
 }
 
-// L173: the round trip with the statements of a view has no COMMIT, so the store knows that it may repeat them.
+// Law ViewsEndBeforeTheCommit: the round trip with the statements of a view has no COMMIT, so the store knows
+// that it may repeat them.
 func TestAConnectionThatIsLostInAViewLeavesNoDoubt(t *testing.T) {
 	t.Parallel()
 	p := assert.Value(proxy.New("unix", server.Socket()))

@@ -64,7 +64,7 @@ func (s *soleSession) show(expression string) (value string) {
 	return value
 }
 
-// L82: a connection compares its settings once, and still undoes what later views change.
+// Law ContainedSettings: a connection compares its settings once, and still undoes what later views change.
 func TestSettingsAreComparedOncePerConnection(t *testing.T) {
 	t.Parallel()
 	const state = `concat_ws(' ', session_user, current_user, current_setting('synchronous_commit'),
@@ -85,7 +85,7 @@ func TestSettingsAreComparedOncePerConnection(t *testing.T) {
 	}
 }
 
-// L82: what the application sets on a connection of the pool survives every later commit.
+// Law ContainedSettings: what the application sets on a connection of the pool survives every later commit.
 func TestSettingsOfTheApplicationSurvive(t *testing.T) {
 	t.Parallel()
 	s := newSoleSession(t, server.ConnString("postgres"))
@@ -105,7 +105,8 @@ func TestSettingsOfTheApplicationSurvive(t *testing.T) {
 	}
 }
 
-// L82: the session has the same values as before the server's default changed, but RESET ALL no longer restores them.
+// Law ContainedSettings: the session has the same values as before the server's default changed, but RESET ALL no
+// longer restores them.
 func TestSettingsAreComparedAgainAfterAReload(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

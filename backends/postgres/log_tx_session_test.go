@@ -34,7 +34,7 @@ func (s *shownLogs) bothViews(sql string, args func(id string) []any) map[string
 
 func noArgs(string) []any { return nil }
 
-// L82: a session is the same after a view as before, also if a hook has prepared it.
+// Law ContainedSettings: a session is the same after a view as before, also if a hook has prepared it.
 func TestViewLeavesNoSettings(t *testing.T) {
 	t.Parallel()
 	const state = `SELECT concat_ws(' ', pg_backend_pid(), session_user, current_user, nullif(current_setting('app.tenant', true), ''),
@@ -75,7 +75,8 @@ func TestViewLeavesNoSettings(t *testing.T) {
 	}
 }
 
-// L98: a view that shares a transaction starts with the session's settings, not with those of the view before it.
+// Law JointCheckpoints: a view that shares a transaction starts with the session's settings, not with those of
+// the view before it.
 func TestJoinedViewsKeepTheirSettings(t *testing.T) {
 	t.Parallel()
 	s := newShownLogs(newDB(t, nil))
@@ -96,7 +97,8 @@ func TestJoinedViewsKeepTheirSettings(t *testing.T) {
 	assert.EqualSlices(t, seen, []string{seen[0], seen[0]})
 }
 
-// L82: the server waits for the WAL. It would otherwise write it much later, because of wal_writer_delay.
+// Law ContainedSettings: the server waits for the WAL. It would otherwise write it much later, because of
+// wal_writer_delay.
 func TestViewCannotWeakenTheCommit(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -20,7 +20,8 @@ func TestInTx(t *testing.T) {
 	inTx(t, newPool(t, server.ConnString("postgres"), nil))
 }
 
-// L50, L51, L97 and L98: see storetest.InTx and storetest.Hints.
+// Laws ExactlyOnceInTx, RecordedSkips, GuessesAreChecked and JointCheckpoints: see storetest.InTx
+// and storetest.Hints.
 func inTx(t *testing.T, pool *pgxpool.Pool) {
 	t.Helper()
 	conform(t, pool, func(ctx context.Context, tx postgres.Tx, sql string, args ...any) error {
@@ -116,9 +117,9 @@ var inTable = projected.InTx("kit", (*shownLogs).show)
 
 func writeShown(db *postgres.DB) error { return shownKit(nil, inTable).WriteForever(newShownLogs(db)) }
 
-// L50: the kit, whose child shows entries in the transactions that commit them, and is killed with
-// its server. The kit itself looks at what is between a commit and its projection, so its own
-// commits are those of the store.
+// Law ExactlyOnceInTx: the kit, whose child shows entries in the transactions that commit them, and
+// is killed with its server. The kit itself looks at what is between a commit and its projection,
+// so its own commits are those of the store.
 func TestInTxKit(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

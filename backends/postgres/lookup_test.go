@@ -11,8 +11,9 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L172: pgx closes the connection of a cancelled query, and nothing reopens a single pgx.Conn.
-// The test is not parallel, because its first query should take less than a second of real time.
+// Law LookupsWithoutCallers: pgx closes the connection of a cancelled query, and nothing reopens a
+// single pgx.Conn. The test is not parallel, because its first query should take less than a second
+// of real time.
 func TestAClientThatDisconnectsLeavesALookupItsConnection(t *testing.T) {
 	conn, err := pgx.Connect(t.Context(), server.ConnString("postgres"))
 	assert.Must(t, err)

@@ -65,8 +65,8 @@ func (m *migration) wait(t *testing.T) error {
 	return <-m.done
 }
 
-// L80: no write of the previous schema's release fails or is lost. The test has its own server,
-// because the writers need many connections.
+// Law LiveMigration: no write of the previous schema's release fails or is lost. The test has its
+// own server, because the writers need many connections.
 func TestMigrateUnderWriters(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -111,7 +111,8 @@ func TestMigrateUnderWriters(t *testing.T) {
 	assert.Equal(t, printed(entries, projected), fmt.Sprint(committed.Load(), committed.Load()))
 }
 
-// L80: whichever table a writer has begun with, it gets the others while a migration waits for it.
+// Law LiveMigration: whichever table a writer has begun with, it gets the others while a migration
+// waits for it.
 func TestMigrateLetsWritersFinish(t *testing.T) {
 	t.Parallel()
 	for first, then := range map[string]string{
@@ -138,7 +139,7 @@ func TestMigrateLetsWritersFinish(t *testing.T) {
 	}
 }
 
-// L80: a backup or an idle transaction costs writers one wait, however long it lasts.
+// Law LiveMigration: a backup or an idle transaction costs writers one wait, however long it lasts.
 func TestMigrateWaitsForALongTransaction(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -39,7 +39,7 @@ func lookUpNumber(ctx context.Context, numbers numberOutbox, id string) (int, er
 }
 
 // Only the primary has the input x when another process looks it up, and then the primary is lost.
-func TestL196LookupReportsNothingThatAFailoverLoses(t *testing.T) {
+func TestAccurateLookup_ReportsNothingThatAFailoverLoses(t *testing.T) {
 	t.Parallel()
 	ctx, c := t.Context(), newSynchronousCluster(t)
 

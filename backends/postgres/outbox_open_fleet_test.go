@@ -72,7 +72,7 @@ func TestOpenOutboxAppliesRacingDuplicatesOnce(t *testing.T) {
 	})
 }
 
-// L189: the quick replica's commits skip their reads, but not the queue for the key.
+// Law NoReplicaStarves: the quick replica's commits skip their reads, but not the queue for the key.
 func TestOpenOutboxWithAWarmCacheStarvesNoReplica(t *testing.T) {
 	const stepTime = 50 * time.Millisecond
 

@@ -149,7 +149,7 @@ func newDB(t *testing.T, set func(*pgxpool.Config)) *postgres.DB {
 	return open(t, newPool(t, server.ConnString("postgres"), set), newSchema(t))
 }
 
-// Records of two kinds do not affect each other. This is L39.
+// Records of two kinds do not affect each other (law Isolation).
 func TestKinds(t *testing.T) {
 	t.Parallel()
 	storetest.KindsApart(t, newDB(t, nil).Kind)

@@ -100,8 +100,9 @@ INSERT INTO mark (log, view, fence, shown, missed, behind) VALUES (1, 1, 1, 1, 1
 INSERT INTO left_out VALUES (1, 1, 0, 0, 1, '', false)`
 )
 
-// L49: no statement's cost depends on the size of a table or of a log, whatever the statistics said
-// when it was planned. The server reports the plans of real calls through auto_explain.
+// Law BoundedWork: no statement's cost depends on the size of a table or of a log, whatever the
+// statistics said when it was planned. The server reports the plans of real calls through
+// auto_explain.
 func TestPlans(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -16,12 +16,12 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
-func TestL175Outbox(t *testing.T) {
+func TestRowsAreTheIndex_Outbox(t *testing.T) {
 	t.Parallel()
 	outboxtest.OnEngines(t, 20, newDB(t, nil).Kind)
 }
 
-func TestL197ALostReplyKeepsTheOrderOfABatch(t *testing.T) {
+func TestOrderAfterALostReply_WithinABatch(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, nil)
 

@@ -128,7 +128,7 @@ func bookedEntries(t *testing.T, store *receiptStore) (total int) {
 	return total
 }
 
-func TestL189NoReplicaStarves(t *testing.T) {
+func TestNoReplicaStarves_BesideFasterOnes(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("makes thousands of commits")

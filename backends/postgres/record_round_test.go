@@ -51,7 +51,7 @@ func wantRowsOf(t *testing.T, db *postgres.DB, key string, ids ...string) {
 	outboxtest.WantStored(t, engine, key, assert.Value(engine.Read(t.Context(), key)).Fence, ids[len(ids)-1], ids...)
 }
 
-func TestL188TheFenceDecidesEachWriteOfARound(t *testing.T) {
+func TestRoundsOnlyQueue_TheFenceDecidesEachWriteOfARound(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), newDB(t, nil)
 	overtake := func(key, id string) {
@@ -79,7 +79,7 @@ func TestL188TheFenceDecidesEachWriteOfARound(t *testing.T) {
 	wantRowsOf(t, db, keys[3], "b")
 }
 
-func TestL188ALostReplyIsUnknownForEveryKeyOfARound(t *testing.T) {
+func TestRoundsOnlyQueue_ALostReplyIsUnknownForEveryKeyOfARound(t *testing.T) {
 	t.Parallel()
 	link := assert.Value(proxy.New("unix", server.Socket()))
 	pool := newPool(t, connStringOf(link.Addr().String()), func(c *pgxpool.Config) {

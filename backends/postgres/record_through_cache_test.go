@@ -100,12 +100,12 @@ func checksCachedIDs(t *testing.T, db *postgres.DB) {
 	assert.Equal(t, payCached(t, store, "g"), 7)
 }
 
-func TestL97ACachedRecordAppliesNoDuplicate(t *testing.T) {
+func TestGuessesAreChecked_ACachedRecordAppliesNoDuplicate(t *testing.T) {
 	t.Parallel()
 	checksCachedIDs(t, newDB(t, nil))
 }
 
-func TestL97ACachedRecordRejectsNothing(t *testing.T) {
+func TestGuessesAreChecked_ACachedRecordRejectsNothing(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, nil)
 	write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outboxtest.Cached)
@@ -122,7 +122,7 @@ func TestL97ACachedRecordRejectsNothing(t *testing.T) {
 }
 
 // Only the write that has skipped its read and has a duplicate fails. An ID of another key or kind is no duplicate.
-func TestL97InASharedStatement(t *testing.T) {
+func TestGuessesAreChecked_InASharedStatement(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), newDB(t, nil)
 	keys := []string{"z", "y", "x", "w"}

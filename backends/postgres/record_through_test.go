@@ -116,7 +116,7 @@ func rejectsRows(t *testing.T, db *postgres.DB, add, drop string) {
 	outboxtest.AllOrNothing(t, db.Kind("test"), outboxtest.StoredRows("bad")[0])
 }
 
-func TestL177WithARejectedRow(t *testing.T) {
+func TestAllOrNothing_WithARejectedRow(t *testing.T) {
 	t.Parallel()
 	const (
 		function = `CREATE FUNCTION SCHEMA.reject() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''no''; END';`
@@ -134,7 +134,7 @@ func TestL177WithARejectedRow(t *testing.T) {
 }
 
 // Each write of a batch has its own result, and only the winners leave rows.
-func TestL177InASharedStatement(t *testing.T) {
+func TestAllOrNothing_InASharedStatement(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, nil)
 	run(t, admin, db.In(addRowCheck))
@@ -235,7 +235,7 @@ func TestWriteThroughLeavesALockedRecordToCommit(t *testing.T) {
 	assert.Equal(t, db.Stats().Transactions-before, 1)
 }
 
-// L32: the recreated tables repeat the stored fence.
+// Law UniqueFences: the recreated tables repeat the stored fence.
 func TestWriteThroughConflictsAfterARestore(t *testing.T) {
 	t.Parallel()
 	ctx, config := t.Context(), newSchema(t)

@@ -30,7 +30,7 @@ const (
 	rewriteSequence = "ALTER SEQUENCE SCHEMA.fence CACHE 1"
 )
 
-// L32.
+// Law UniqueFences.
 func TestResetRepeatsNoFence(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), newDB(t, nil)
@@ -88,8 +88,8 @@ func TestServiceForgetsWhatAResetHasRemoved(t *testing.T) {
 	assert.Equal(t, sum, 11)
 }
 
-// L32: a standby has the files of its primary, so after a reset only the start time tells the two apart. After the
-// promotion, only the file tells two resets apart.
+// Law UniqueFences: a standby has the files of its primary, so after a reset only the start time tells the two
+// apart. After the promotion, only the file tells two resets apart.
 func TestResetsAroundAFailover(t *testing.T) {
 	t.Parallel()
 	ctx, c := t.Context(), newCluster(t)
@@ -113,7 +113,7 @@ func TestResetsAroundAFailover(t *testing.T) {
 	assert.NoError(t, assert.Err(records.Commit(ctx, "k", current, logOf("next"))))
 }
 
-// L32: the server reports no file, through a function that hides the built-in one.
+// Law UniqueFences: the server reports no file, through a function that hides the built-in one.
 func TestSequenceWithoutAFile(t *testing.T) {
 	t.Parallel()
 	ctx, config, functions := t.Context(), newSchema(t), newSchema(t).Schema
@@ -135,7 +135,8 @@ func TestSequenceWithoutAFile(t *testing.T) {
 	assert.ErrorIs(t, assert.Err(records.Commit(ctx, "k", old, logOf("late"))), backends.ErrConflict)
 }
 
-// L50: the salt changes after a view has locked its checkpoint and written its row, and before it advances the checkpoint.
+// Law ExactlyOnceInTx: the salt changes after a view has locked its checkpoint and written its row, and before it
+// advances the checkpoint.
 func TestNewSaltDuringACatchUpRepeatsNoRow(t *testing.T) {
 	t.Parallel()
 

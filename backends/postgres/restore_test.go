@@ -125,8 +125,8 @@ const (
 	keysOfEvents  = "SELECT string_agg(key, ' ' ORDER BY key) FROM goferry_events"
 )
 
-// L161: the view of release 0.8 keeps the tables from being dropped, and the dump is loaded on top of their rows.
-func TestL161AFailedRestoreIsRefused(t *testing.T) {
+// The view of release 0.8 keeps the tables from being dropped, and the dump is loaded on top of their rows.
+func TestUniqueIndexes_AFailedRestoreIsRefused(t *testing.T) {
 	t.Parallel()
 
 	d := backedUp(t)
@@ -149,8 +149,7 @@ func TestL161AFailedRestoreIsRefused(t *testing.T) {
 	assert.Equal(t, d.value(keysOfEvents), "kept new")
 }
 
-// L161.
-func TestL161TheManualsRestoreIsAtomic(t *testing.T) {
+func TestUniqueIndexes_TheManualsRestoreIsAtomic(t *testing.T) {
 	t.Parallel()
 
 	d := backedUp(t)
@@ -174,8 +173,8 @@ func TestL161TheManualsRestoreIsAtomic(t *testing.T) {
 	}
 }
 
-// L162: the dump is older than the view, and the application has a view of its own on top of that.
-func TestL162TheViewBlocksNoRestoreOrMigration(t *testing.T) {
+// The dump is older than the view, and the application has a view of its own on top of that.
+func TestAHarmlessSQLView_BlocksNoRestoreOrMigration(t *testing.T) {
 	t.Parallel()
 
 	d := backedUp(t)

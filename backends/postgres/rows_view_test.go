@@ -98,7 +98,7 @@ func TestRowsViewTakesAnyBody(t *testing.T) {
 	}
 }
 
-func TestL162RowsViewInOtherEncodings(t *testing.T) {
+func TestAHarmlessSQLView_RowsViewInOtherEncodings(t *testing.T) {
 	t.Parallel()
 
 	texts := []string{`\u003c\\`, "é", "日", "\u0080", `\ud83d\ude00`, `\u0000`, `\ud800`, "\xff"}
@@ -145,8 +145,8 @@ func TestRowsViewUsesIndexes(t *testing.T) {
 	wantPlan("AND id = '1400'", "view_row_pkey", "Seq Scan")
 }
 
-// L162: the first dump is older than the view, and the application has a view of its own on top of that.
-func TestL162RowsViewBlocksNoRestoreOrMigration(t *testing.T) {
+// The first dump is older than the view, and the application has a view of its own on top of that.
+func TestAHarmlessSQLView_RowsViewBlocksNoRestoreOrMigration(t *testing.T) {
 	t.Parallel()
 
 	const ids = "SELECT string_agg(id || data, ' ' ORDER BY seq) FROM report"

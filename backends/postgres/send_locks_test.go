@@ -23,9 +23,9 @@ import (
 // smallestDefault gives a pool the default size of machines with up to four cores.
 func smallestDefault(c *pgxpool.Config) { c.MaxConns = 4 }
 
-// L84, L203: the keys below stuck are stuck until the others have finished, and have no deadline. There
-// are more of them than connections and workers.
-func TestL84StuckKeys(t *testing.T) {
+// Laws StuckKeys and HangingTransactions: the keys below stuck are stuck until the others have
+// finished, and have no deadline. There are more of them than connections and workers.
+func TestStuckKeys_FailNoOthers(t *testing.T) {
 	t.Parallel()
 	const keys, stuck, rounds = 100, 10, 3
 	const lockLogs = "SELECT FROM SCHEMA.log WHERE key::int < 10 FOR UPDATE"
@@ -105,8 +105,8 @@ func TestL84StuckKeys(t *testing.T) {
 	}
 }
 
-// L84: a commit times out while it waits for the turn of its view. It does not queue with the stuck keys for that.
-func TestL84WaitingForTheTurnSetsNoKeyApart(t *testing.T) {
+// A commit times out while it waits for the turn of its view. It does not queue with the stuck keys for that.
+func TestStuckKeys_WaitingForTheTurnSetsNoKeyApart(t *testing.T) {
 	t.Parallel()
 	s := newShownLogs(newDB(t, smallestDefault))
 	submit(t, s.pipelineOf(inBatch), 1, "first")
@@ -118,7 +118,7 @@ func TestL84WaitingForTheTurnSetsNoKeyApart(t *testing.T) {
 	s.wantRows(t, 2)
 }
 
-// L84: a tenth of 1,000 rows are locked. One timeout and one query find them all.
+// Law StuckKeys: a tenth of 1,000 rows are locked. One timeout and one query find them all.
 func TestLockedRowsLeaveTheirStatement(t *testing.T) {
 	t.Parallel()
 	db, keys := newDB(t, nil), numbered(1000)

@@ -42,7 +42,7 @@ func numberInTx[Tx any]() design {
 	return func(t *testing.T, db *postgres.DB, kind string) numbering { return numberWithView(t, db, kind, view) }
 }
 
-func TestL179ACancelledWaitForTheStandbyIsNoSuccess(t *testing.T) {
+func TestDurableAnswers_ACancelledWaitForTheStandbyIsNoSuccess(t *testing.T) {
 	t.Parallel()
 	c := newSynchronousCluster(t)
 

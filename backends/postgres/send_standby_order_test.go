@@ -124,7 +124,7 @@ func wantDoor(t *testing.T, name string, door doorFunc, inputs []string, want ..
 	}
 }
 
-func TestL197ALostReplyBesideASynchronousStandby(t *testing.T) {
+func TestOrderAfterALostReply_BesideASynchronousStandby(t *testing.T) {
 	t.Parallel()
 	c := newSynchronousCluster(t)
 	db := open(t, c.pool, postgres.Config{})
@@ -136,7 +136,7 @@ func TestL197ALostReplyBesideASynchronousStandby(t *testing.T) {
 }
 
 // All calls wait at their first commit while the primary is lost. Their retries reach the promoted standby.
-func TestL197AKeptAnswerSurvivesAFailover(t *testing.T) {
+func TestOrderAfterALostReply_AKeptAnswerSurvivesAFailover(t *testing.T) {
 	t.Parallel()
 	c := newSynchronousCluster(t)
 

@@ -72,7 +72,7 @@ func (c *cluster) startWaiting(name string, call func() error) <-chan error {
 }
 
 // Only the primary has the input x when other processes are asked about it, and then the primary is lost.
-func TestL179NoDesignLosesAnAcknowledgedDuplicate(t *testing.T) {
+func TestDurableAnswers_NoDesignLosesAnAcknowledgedDuplicate(t *testing.T) {
 	t.Parallel()
 	ctx, c := t.Context(), newSynchronousCluster(t)
 
@@ -116,7 +116,7 @@ func TestL179NoDesignLosesAnAcknowledgedDuplicate(t *testing.T) {
 	}
 }
 
-func TestL179TheNewPrimaryDoesNotConfirmAReadFromTheOld(t *testing.T) {
+func TestDurableAnswers_TheNewPrimaryDoesNotConfirmAReadFromTheOld(t *testing.T) {
 	t.Parallel()
 	ctx, c := t.Context(), newSynchronousCluster(t)
 	first, second := newIDStore(c.interrupted(), "test"), newIDStore(open(t, c.pool, postgres.Config{}), "test")

@@ -91,7 +91,7 @@ func publishByAwaitedView(t *testing.T, db *postgres.DB, kind string, view *exte
 }
 
 // Only the primary has the input x when a sweeper finds it. After the failover, y takes its number.
-func TestL179ASweeperPublishesNothingThatAFailoverLoses(t *testing.T) {
+func TestDurableAnswers_ASweeperPublishesNothingThatAFailoverLoses(t *testing.T) {
 	t.Parallel()
 	ctx, c := t.Context(), newSynchronousCluster(t)
 

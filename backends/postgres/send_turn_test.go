@@ -21,8 +21,8 @@ func TestTurns(t *testing.T) {
 	storetest.Turns(t, at(pooler.ConnString("postgres")+" default_query_exec_mode=exec"), at(server.ConnString("postgres")))
 }
 
-// L85: more writers want a turn than PgBouncer has connections. The holder of the turn still commits.
-func TestL85TurnsLeavePoolerConnections(t *testing.T) {
+// More writers want a turn than PgBouncer has connections. The holder of the turn still commits.
+func TestBoundedTurns_LeavePoolerConnections(t *testing.T) {
 	t.Parallel()
 	const writers, connections = 24, 20
 	pooler, config := assert.Value(server.Pooler()), newSchema(t)

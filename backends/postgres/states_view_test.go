@@ -56,7 +56,7 @@ func TestStatesViewUsesTheIndex(t *testing.T) {
 }
 
 // The reader has the grants of the manual, and a search_path without the view's schema.
-func TestL162StatesViewKeepsItsReaders(t *testing.T) {
+func TestAHarmlessSQLView_StatesViewKeepsItsReaders(t *testing.T) {
 	t.Parallel()
 
 	d, _ := withRowsView(t, "UTF8")
@@ -74,7 +74,7 @@ func TestL162StatesViewKeepsItsReaders(t *testing.T) {
 	assert.Equal(t, d.value(allStates), "k=1")
 }
 
-func TestL162StatesViewInAnotherEncoding(t *testing.T) {
+func TestAHarmlessSQLView_StatesViewInAnotherEncoding(t *testing.T) {
 	t.Parallel()
 
 	d, _ := withRowsView(t, "LATIN1")
@@ -84,8 +84,8 @@ func TestL162StatesViewInAnotherEncoding(t *testing.T) {
 	assert.Equal(t, d.value(allStates), `a="é" b=NULL c=NULL`)
 }
 
-// L162: the first dump has goferry_rows without goferry_states, and the application has a view of its own on top of that.
-func TestL162StatesViewBlocksNoRestoreOrMigration(t *testing.T) {
+// The first dump has goferry_rows without goferry_states, and the application has a view of its own on top of that.
+func TestAHarmlessSQLView_StatesViewBlocksNoRestoreOrMigration(t *testing.T) {
 	t.Parallel()
 
 	d := newDatabase(t, "UTF8")

@@ -81,7 +81,7 @@ func (s stockTable) wantNumbered(rows int) {
 		FROM (SELECT number, row_number() OVER (PARTITION BY sku ORDER BY number) AS n FROM SCHEMA.movement WHERE number > 0) AS m`), fmt.Sprint(rows, " 0"))
 }
 
-func TestL190AConstraintRefusesTheInput(t *testing.T) {
+func TestATableJudgesItsRows_AConstraintRefusesTheInput(t *testing.T) {
 	t.Parallel()
 	s := newStockTable(t, movementsByTime+movementGuards, nil)
 
@@ -104,7 +104,7 @@ func TestL190AConstraintRefusesTheInput(t *testing.T) {
 }
 
 // The bad inputs share their batches and statements with good ones.
-func TestL190ABadInputFailsAlone(t *testing.T) {
+func TestATableJudgesItsRows_ABadInputFailsAlone(t *testing.T) {
 	t.Parallel()
 	for name, config := range judgingConfigs {
 		t.Run(name, func(t *testing.T) {
@@ -141,7 +141,7 @@ func (s stockTable) wantBadInputsToFailAlone(lanes submitter[movement, movement]
 }
 
 // A process without WriteThrough has left a row waiting.
-func TestL190NoRowJoinsThoseThatWait(t *testing.T) {
+func TestATableJudgesItsRows_NoRowJoinsThoseThatWait(t *testing.T) {
 	t.Parallel()
 	for name, config := range judgingConfigs {
 		t.Run(name, func(t *testing.T) {
@@ -164,7 +164,7 @@ func TestL190NoRowJoinsThoseThatWait(t *testing.T) {
 	}
 }
 
-func TestL190AFaultOfTheTableBlamesNoInput(t *testing.T) {
+func TestATableJudgesItsRows_AFaultOfTheTableBlamesNoInput(t *testing.T) {
 	t.Parallel()
 	const alter = "ALTER TABLE SCHEMA.movement "
 	faults := []struct{ cause, remedy, says string }{

@@ -17,7 +17,7 @@ const inheritingMovements = plainMovements + `
 
 // TimescaleDB moves a row to an inheriting table without a trigger. Here a trigger has to write it, so the constraints
 // are deferred: their errors then have no trigger in their context either.
-func TestL190AConstraintOfAnInheritingTableRefusesTheInput(t *testing.T) {
+func TestATableJudgesItsRows_AConstraintOfAnInheritingTableRefusesTheInput(t *testing.T) {
 	t.Parallel()
 	const onRow, onOwnColumn = "(note) REFERENCES SCHEMA.reason", "(site) REFERENCES SCHEMA.warehouse"
 	tests := []struct {

@@ -36,7 +36,7 @@ func (s stockTable) deleteKey(key string) {
 	assert.Must(s.t, s.engine.Delete(s.t.Context(), key, record.Fence))
 }
 
-func TestL190TheIDOfAnotherKeyIsABadInput(t *testing.T) {
+func TestATableJudgesItsRows_TheIDOfAnotherKeyIsABadInput(t *testing.T) {
 	t.Parallel()
 	forTablesWithUniqueIDs(t, func(t *testing.T, s stockTable) {
 		for _, config := range judgingConfigs {

@@ -17,7 +17,7 @@ const (
 	fromSequence   = " DEFAULT nextval('SCHEMA.movement_nr_seq');"
 )
 
-func TestL190AnExhaustedSequenceBlamesNoInput(t *testing.T) {
+func TestATableJudgesItsRows_AnExhaustedSequenceBlamesNoInput(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		ddl  string
@@ -50,7 +50,7 @@ func TestL190AnExhaustedSequenceBlamesNoInput(t *testing.T) {
 	}
 }
 
-func TestL190ARowThatOverflowsBesideASequenceIsBad(t *testing.T) {
+func TestATableJudgesItsRows_ARowThatOverflowsBesideASequenceIsBad(t *testing.T) {
 	t.Parallel()
 	const generated = "ALTER TABLE SCHEMA.movement ADD scaled int GENERATED ALWAYS AS (warehouse * 2000000000::bigint) STORED;"
 	tests := map[string]struct {

@@ -27,7 +27,7 @@ func audited(columns string) string {
 	return "CREATE TABLE SCHEMA.audit " + columns + ";" + onSecretNotes("INSERT INTO SCHEMA.audit DEFAULT VALUES")
 }
 
-func TestL190ABrokenTriggerBlamesNoInput(t *testing.T) {
+func TestATableJudgesItsRows_ABrokenTriggerBlamesNoInput(t *testing.T) {
 	t.Parallel()
 	faults := map[string]string{ // The audit table's columns have the names of the row's.
 		"lagging sequence":     audited("(id serial PRIMARY KEY)") + "INSERT INTO SCHEMA.audit SELECT generate_series(1, 1000)",
@@ -84,7 +84,7 @@ func TestTableLetsOnlyTheRowsWaitThatMeetABrokenTrigger(t *testing.T) {
 }
 
 // Each of these errors has a context, like that of a broken trigger.
-func TestL190ARuleInAFunctionRefusesTheInput(t *testing.T) {
+func TestATableJudgesItsRows_ARuleInAFunctionRefusesTheInput(t *testing.T) {
 	t.Parallel()
 	const parse = "CREATE FUNCTION SCHEMA.parse(text) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1::int; END';"
 	const alter = "ALTER TABLE SCHEMA.movement "

@@ -8,8 +8,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L150: neither adoption nor a sync takes the footer of a named table for a record.
-func TestL150FootersOfNamedTablesAreRefused(t *testing.T) {
+// Neither adoption nor a sync takes the footer of a named table for a record.
+func TestAdoptedRowsAreReadable_FootersOfNamedTablesAreRefused(t *testing.T) {
 	t.Parallel()
 	const problem = "the row adds up other rows"
 	footers := map[string]sheetstest.Formula{

@@ -50,8 +50,8 @@ func (w world) readItems(q *sheets.Queue) (n int) {
 	return n
 }
 
-// L150: one error lists every cell to correct, and the corrections are what is imported.
-func TestL150AdoptionListsEveryProblem(t *testing.T) {
+// One error lists every cell to correct, and the corrections are what is imported.
+func TestAdoptedRowsAreReadable_AdoptionListsEveryProblem(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		w.itemSheet(
@@ -121,8 +121,8 @@ func TestAdoptionNamesHeadersAndTotals(t *testing.T) {
 	}
 }
 
-// L150: whatever people have typed, a sheet that is adopted can be read.
-func TestL150WhatIsAdoptedCanBeRead(t *testing.T) {
+// Whatever people have typed, a sheet that is adopted can be read.
+func TestAdoptedRowsAreReadable_InRandomSheets(t *testing.T) {
 	t.Parallel()
 	cells := []any{nil, "n/a", " ", 0, 7, -1, 1.5, 256, 46085, 1e300, true, "TRUE", "2026-03-04", "192.0.2.1"}
 	rapid.Check(t, func(rt *rapid.T) {

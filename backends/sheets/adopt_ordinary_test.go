@@ -131,8 +131,8 @@ var ordinarySheets = map[string][][]any{
 	},
 }
 
-// L150: an ordinary sheet is adopted, takes new rows and edits, and gives Examine nothing to report.
-func TestL150OrdinarySheetsAreAdopted(t *testing.T) {
+// An ordinary sheet is adopted, takes new rows and edits, and gives Examine nothing to report.
+func TestAdoptedRowsAreReadable_OrdinarySheetsAreAdopted(t *testing.T) {
 	t.Parallel()
 	for name, rows := range ordinarySheets {
 		for way, adopted := range map[string]int{"at once": len(rows), "row one first": 1} {
@@ -157,8 +157,8 @@ func TestL150OrdinarySheetsAreAdopted(t *testing.T) {
 	}
 }
 
-// L150: these sheets resemble ordinary ones, but their second row would be misread.
-func TestL150MisleadingSheetsAreRefused(t *testing.T) {
+// These sheets resemble ordinary ones, but their second row would be misread.
+func TestAdoptedRowsAreReadable_MisleadingSheetsAreRefused(t *testing.T) {
 	t.Parallel()
 	const total, key, time = "the row adds up other rows", "the key comes from a formula", "value is a date or a time"
 	ownSum, footer := computed("=SUM(C2:C2)", 5.0), computed("=SUM(Table1[value])", 8.0)
@@ -266,8 +266,8 @@ func TestAKeyIsNotTheLabelOfASummary(t *testing.T) {
 	})
 }
 
-// L150: rows inherit the format that a rejected time has left, and people repeat their mistakes.
-func TestL150AColumnOfHoursKeepsItsUnit(t *testing.T) {
+// Rows inherit the format that a rejected time has left, and people repeat their mistakes.
+func TestAdoptedRowsAreReadable_AColumnOfHoursKeepsItsUnit(t *testing.T) {
 	t.Parallel()
 	for name, column := range map[string][]any{
 		"inherited formats": {8, 8, 8, clock{8}, clock{8}, clock{8}, clock{8}},

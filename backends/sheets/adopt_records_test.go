@@ -34,8 +34,8 @@ func computed(formula sheetstest.Formula, value any) sheetstest.Computed {
 
 var valueHeader = []any{"id", "value"}
 
-// L150: a number in each kind of format is read as what it shows, or refused, on adoption and as an edit.
-func TestL150FormattedNumbersAreReadOrRefused(t *testing.T) {
+// A number in each kind of format is read as what it shows, or refused, on adoption and as an edit.
+func TestAdoptedRowsAreReadable_FormattedNumbersAreReadOrRefused(t *testing.T) {
 	t.Parallel()
 	const notNumber, notDate = "value is a date or a time, but must be a number", "value must be a date"
 	tests := []struct {
@@ -109,9 +109,9 @@ func TestADateDoesNotReplaceANumber(t *testing.T) {
 	})
 }
 
-// L150: a row that is no record is refused on adoption and as an edit. In a table that has it already it
+// A row that is no record is refused on adoption and as an edit. In a table that has it already it
 // stops nothing, and Examine reports it.
-func TestL150OnlyRecordsAreImported(t *testing.T) {
+func TestAdoptedRowsAreReadable_OnlyRecordsAreImported(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		row     []any

@@ -29,8 +29,8 @@ func refuseWith(reason string, texts ...string) func([]byte) string {
 	}
 }
 
-// L149: a refusal names the request, its sheet and the reason, and no value however the service quotes it.
-func TestL149ARefusalNamesItsCause(t *testing.T) {
+// A refusal names the request, its sheet and the reason, and no value however the service quotes it.
+func TestRefusalsAreExplained_TheCauseIsNamed(t *testing.T) {
 	t.Parallel()
 	for reason, want := range map[string]string{
 		"You can't write to a typed column.":  "You can't write to a typed column",
@@ -77,9 +77,9 @@ func TestARefusedTransactionKeepsTheReason(t *testing.T) {
 	})
 }
 
-// L149: whatever the service refuses for ever, each operation ends with a definite error, and the queue
+// Whatever the service refuses for ever, each operation ends with a definite error, and the queue
 // works again afterwards.
-func TestL149APermanentRefusalIsNeverUnknown(t *testing.T) {
+func TestRefusalsAreExplained_APermanentRefusalIsNeverUnknown(t *testing.T) {
 	t.Parallel()
 	everyWrite := func(message string) func(live) {
 		return func(l live) { l.refusal = func([]byte) string { return message } }
@@ -131,8 +131,8 @@ func TestL149APermanentRefusalIsNeverUnknown(t *testing.T) {
 	}
 }
 
-// L149: if an earlier copy of a write may have been applied, a later refusal proves nothing.
-func TestL149ARefusedRetryStaysUnknown(t *testing.T) {
+// If an earlier copy of a write may have been applied, a later refusal proves nothing.
+func TestRefusalsAreExplained_ARefusedRetryStaysUnknown(t *testing.T) {
 	t.Parallel()
 	inLive(t, func(l live) {
 		q := l.open(l.id, sheets.Config{Tables: []sheets.Table{users}})

@@ -71,9 +71,9 @@ var operations = []operation{
 	}},
 }
 
-// L42: a caller that submits without a pause keeps no other operation waiting for long, neither in
+// A caller that submits without a pause keeps no other operation waiting for long, neither in
 // its own process nor in another one.
-func TestL42ABusyWriterStarvesNobody(t *testing.T) {
+func TestOrderAndProgress_ABusyWriterStarvesNobody(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		busy, other := w.start(), w.process()
@@ -116,7 +116,8 @@ func TestL42ABusyWriterStarvesNobody(t *testing.T) {
 	})
 }
 
-// L42: a process that begins leaves room to the others, and soon only to those that are still there.
+// Law OrderAndProgress: a process that begins leaves room to the others, and soon only to those that
+// are still there.
 func TestANewProcessSoonWaitsForNobody(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
@@ -333,7 +334,7 @@ func TestASweeperHeedsAProtection(t *testing.T) {
 		}
 		stop()
 		running.Wait()
-		if !strings.Contains(log.String(), "sheet_protected") { // L36: without a hook, failures are logged.
+		if !strings.Contains(log.String(), "sheet_protected") { // Law WrappedErrors: without a hook, failures are logged.
 			t.Errorf("log: got %q, want the reason", log.String())
 		}
 	})

@@ -230,9 +230,9 @@ func TestRowsThatMoveBetweenBatchesAreFound(t *testing.T) {
 	})
 }
 
-// L125: if the service applies two racing commits, no caller is told that its write failed, every
+// If the service applies two racing commits, no caller is told that its write failed, every
 // process stops, and Examine names the cause.
-func TestL125ADoubleCommitStopsTheQueue(t *testing.T) {
+func TestDoubleCommitsAreDetected_TheQueueStops(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []sheetstest.Kind{sheetstest.None, sheetstest.CutAnswer} {
 		for write := 1; write <= 2; write++ { // The append races, or the apply.
@@ -263,8 +263,8 @@ func TestL125ADoubleCommitStopsTheQueue(t *testing.T) {
 	}
 }
 
-// L125: two processes increment a counter each until the service lets their commits race.
-func TestL125NoVerdictIsWrongAfterARace(t *testing.T) {
+// Two processes increment a counter each until the service lets their commits race.
+func TestDoubleCommitsAreDetected_NoVerdictIsWrongAfterARace(t *testing.T) {
 	t.Parallel()
 	for seed := range 20 {
 		one(t, func(w world) {

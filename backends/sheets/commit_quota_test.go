@@ -165,9 +165,9 @@ func rename(ctx context.Context, users tables.Table[User], i int) error {
 	return users.Update(ctx, user)
 }
 
-// L147: the guide's program takes one sign-up a second, each within its five seconds, and the visible
+// The guide's program takes one sign-up a second, each within its five seconds, and the visible
 // sheet keeps up.
-func TestL147TheGuideStaysWithinTheQuota(t *testing.T) {
+func TestCallersComeFirst_TheGuideStaysWithinTheQuota(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		rows  int
@@ -248,8 +248,8 @@ func TestTheGuideFindsAndUpdatesWithinTheQuota(t *testing.T) {
 	}
 }
 
-// L147: two spreadsheets of one account get half of its quota each.
-func TestL147QueuesShareAPacer(t *testing.T) {
+// Two spreadsheets of one account get half of its quota each.
+func TestCallersComeFirst_QueuesShareAPacer(t *testing.T) {
 	t.Parallel()
 	inLive(t, func(l live) {
 		config := sheets.Config{Tables: []sheets.Table{tables.Schema[User]()}, Sync: sheets.SyncSweeper, Pacer: sheets.NewPacer(60)}
@@ -285,9 +285,9 @@ func (w world) deletesRowsOf(title string) func(sheetstest.Call) bool {
 	return nil
 }
 
-// L147: a sync that the service fails every time costs no caller its deadline, and catches up under
+// A sync that the service fails every time costs no caller its deadline, and catches up under
 // load once the cause is gone.
-func TestL147AFailingSyncStopsNoWriter(t *testing.T) {
+func TestCallersComeFirst_AFailingSyncStopsNoWriter(t *testing.T) {
 	t.Parallel()
 	testFailingSync(t, sheetstest.Internal, "HTTP status 500")
 	if !testing.Short() {

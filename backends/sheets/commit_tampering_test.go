@@ -73,7 +73,7 @@ func simulateWindow(rt *rapid.T) {
 }
 
 // People sort and annotate a visible sheet, and add rows of their own, also while a sync is under
-// way. L43: then it shows the table, and no note stands beside another row than its own.
+// way. Law ManualEdits: then it shows the table, and no note stands beside another row than its own.
 func TestSimulatedPeopleInAVisibleSheet(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) { rapid.SyncTest(rt, simulatePeople) })

@@ -38,7 +38,8 @@ func (w world) wantInSheet(texts ...string) {
 	}
 }
 
-// L93, L94: the columns are id, name, city, _version, _sync_note and _sync_stamp.
+// Laws NoInventedEdits and NoSilentLossOfEdits: the columns are id, name, city, _version,
+// _sync_note and _sync_stamp.
 func TestEditsAreNeitherLostNorInvented(t *testing.T) {
 	t.Parallel()
 	type (
@@ -231,7 +232,7 @@ func TestTypingDuringAdoptionLeavesANote(t *testing.T) {
 	})
 }
 
-// L93: numbers are imported as what people typed, by adoption and by syncs.
+// Law NoInventedEdits: numbers are imported as what people typed, by adoption and by syncs.
 func TestFormattedNumbersKeepTheirMeaning(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {

@@ -15,8 +15,9 @@ import (
 )
 
 // People edit, move, undo and return to old copies between any two requests, while the program writes
-// and calls fail. L93: the table gets no value that nobody entered for that row and column. L94: no
-// input disappears without a note, unless it was made after the last read before the write that hit it.
+// and calls fail. Law NoInventedEdits: the table gets no value that nobody entered for that row and
+// column. Law NoSilentLossOfEdits: no input disappears without a note, unless it was made after the
+// last read before the write that hit it.
 func TestSimulatedPeopleAtAnyTime(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) { rapid.SyncTest(rt, simulateOffice) })

@@ -48,7 +48,8 @@ func (w world) beforeRead(nth int, disturb func()) (happened func() bool) {
 	return func() bool { return done }
 }
 
-// L183: each disturbance moves the row of one key from the second page to the first, before each read in turn.
+// Law PagesMissNoRow: each disturbance moves the row of one key from the second page to the first, before each read
+// in turn.
 func TestARowThatMovesBetweenPagesIsNotAbsent(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -116,7 +117,8 @@ func (w world) wantCanonical(rows []sheets.Row) {
 	}
 }
 
-// L183: a second writer deletes and inserts rows before every request, and also updates one before each of the first.
+// Law PagesMissNoRow: a second writer deletes and inserts rows before every request, and also updates one before each
+// of the first.
 func TestPagesShowOneCommit(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -308,7 +310,8 @@ func TestASortDuringTheSyncOfALargeSheet(t *testing.T) {
 	}
 }
 
-// L184: the slices reach every row within their cycle, although each sync is that of a new process.
+// Law LargeSheetsAreStillCompared: the slices reach every row within their cycle, although each sync is that of a new
+// process.
 func TestSlicesFindAManualEdit(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -324,7 +327,8 @@ func TestSlicesFindAManualEdit(t *testing.T) {
 	})
 }
 
-// L184: a write succeeds while a page of a comparison is on its way, and the sync includes it.
+// Law LargeSheetsAreStillCompared: a write succeeds while a page of a comparison is on its way, and the sync includes
+// it.
 func TestWritersDoNotWaitForAComparison(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {

@@ -37,9 +37,9 @@ func (w world) fillWeek(n int) (expired int) {
 	return expired
 }
 
-// L147: at 10,000 tasks a day, a cleanup costs no caller of the guide's program its deadline. A short queue
+// At 10,000 tasks a day, a cleanup costs no caller of the guide's program its deadline. A short queue
 // takes as long to read here as that of a week, which -rows 70000 measures.
-func TestL147ACleanupStopsNoWriter(t *testing.T) {
+func TestCallersComeFirst_ACleanupStopsNoWriter(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	for _, every := range []time.Duration{time.Second, 2700 * time.Millisecond, 8 * time.Second} {
@@ -87,8 +87,8 @@ func (w world) keepUpdating(q *sheets.Queue, key string, every time.Duration) (s
 	})
 }
 
-// L42: Run keeps syncing a sheet that people edit while its own process and another one are busy.
-func TestL42AnImportingSyncKeepsUpBesideABusyProcess(t *testing.T) {
+// Run keeps syncing a sheet that people edit while its own process and another one are busy.
+func TestOrderAndProgress_AnImportingSyncKeepsUpBesideABusyProcess(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 	tests := []struct {
@@ -122,9 +122,9 @@ func TestL42AnImportingSyncKeepsUpBesideABusyProcess(t *testing.T) {
 	}
 }
 
-// L147: the pause that a busy process leaves for others grows with the latency of the service, but not
+// The pause that a busy process leaves for others grows with the latency of the service, but not
 // with the time that a cleanup has taken to read the queue.
-func TestL147ALongReadOfTheQueueLengthensNoPause(t *testing.T) {
+func TestCallersComeFirst_ALongReadOfTheQueueLengthensNoPause(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		q, other := w.start(), w.process()
@@ -141,8 +141,8 @@ func TestL147ALongReadOfTheQueueLengthensNoPause(t *testing.T) {
 	})
 }
 
-// L147: a sync retries at once only after a lost race, and not without end.
-func TestL147OnlyAFewLostRacesAreRetriedAtOnce(t *testing.T) {
+// A sync retries at once only after a lost race, and not without end.
+func TestCallersComeFirst_OnlyAFewLostRacesAreRetriedAtOnce(t *testing.T) {
 	t.Parallel()
 	const write = 5 * time.Second // A rest is four times as long.
 	for cause, want := range map[string]int{"lost race": 6, "lost response": 1} {

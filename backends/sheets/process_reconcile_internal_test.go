@@ -62,7 +62,8 @@ func TestReconcileTable(t *testing.T) {
 	}
 }
 
-// L41: a transaction counts as applied, or as not applied, only if that holds for all of its rows.
+// Law AtomicTransactions: a transaction counts as applied, or as not applied, only if that holds for all
+// of its rows.
 func TestReconcileGroups(t *testing.T) {
 	t.Parallel()
 	tx := Transaction{ID: "tx", Tasks: []Task{

@@ -40,7 +40,8 @@ func (w world) diesBy(kind sheetstest.Kind, atWrite int, f func(ctx context.Cont
 	w.server.SetFaults(nil)
 }
 
-// L42: wherever a process is killed, the next one applies its transactions, once and without waiting.
+// Law OrderAndProgress: wherever a process is killed, the next one applies its transactions, once
+// and without waiting.
 func TestAKilledProcessBlocksNobody(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []sheetstest.Kind{sheetstest.HangUnapplied, sheetstest.HangApplied} {
@@ -69,7 +70,7 @@ func TestAKilledProcessBlocksNobody(t *testing.T) {
 	}
 }
 
-// L42: no attempt is used up while the service lets no write through.
+// Law OrderAndProgress: no attempt is used up while the service lets no write through.
 func TestThrottledPassesUseUpNoAttempts(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []sheetstest.Kind{sheetstest.TooManyRequests, sheetstest.Unavailable} {
@@ -96,8 +97,8 @@ func TestThrottledPassesUseUpNoAttempts(t *testing.T) {
 	}
 }
 
-// L41: whichever response of a Submit is lost, and in whichever way, the transaction is applied
-// once.
+// Law AtomicTransactions: whichever response of a Submit is lost, and in whichever way, the
+// transaction is applied once.
 func TestEveryLostAnswerIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	kinds := []sheetstest.Kind{
@@ -159,8 +160,8 @@ func TestResubmittingElsewhereAfterAnUnknownOutcome(t *testing.T) {
 	}
 }
 
-// L41: a transaction that lacks rows waits for the lease, and holds back the later ones. Then it
-// fails.
+// Law AtomicTransactions: a transaction that lacks rows waits for the lease, and holds back the
+// later ones. Then it fails.
 func TestAnIncompleteGroupWaitsAndFails(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
@@ -194,8 +195,8 @@ func TestAnIncompleteGroupWaitsAndFails(t *testing.T) {
 	})
 }
 
-// L41: if a transaction was left half way by another kind of writer, the tables alone decide what
-// becomes of it.
+// Law AtomicTransactions: if a transaction was left half way by another kind of writer, the tables
+// alone decide what becomes of it.
 func TestUnstampedGroupsAreReconciled(t *testing.T) {
 	t.Parallel()
 	cross := func() sheets.Transaction {
@@ -246,8 +247,8 @@ func TestUnstampedGroupsAreReconciled(t *testing.T) {
 	}
 }
 
-// L41: a missing key does not prove that a delete was applied. That is decided before later
-// transactions run.
+// Law AtomicTransactions: a missing key does not prove that a delete was applied. That is decided
+// before later transactions run.
 func TestAnAbsentKeyProvesNoDelete(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
@@ -385,8 +386,8 @@ func TestALostTab(t *testing.T) {
 	})
 }
 
-// L42: while the spreadsheet has no room for the rows of a table, transactions wait for it, and use
-// up no attempts.
+// Law OrderAndProgress: while the spreadsheet has no room for the rows of a table, transactions
+// wait for it, and use up no attempts.
 func TestTransactionsWaitForRoom(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {

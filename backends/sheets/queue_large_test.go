@@ -70,8 +70,8 @@ func TestWarmPassesReadTheSameWhateverIsDone(t *testing.T) {
 	}
 }
 
-// L43: a submit costs as much for a table of 10,000 rows as for one of 100, also when processes
-// take turns, because each follows what the others do.
+// Law ManualEdits: a submit costs as much for a table of 10,000 rows as for one of 100, also when
+// processes take turns, because each follows what the others do.
 func TestSubmitsCostTheSameWhateverTheTableHolds(t *testing.T) {
 	t.Parallel()
 	bytes := map[int]int64{}

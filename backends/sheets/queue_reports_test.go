@@ -167,9 +167,9 @@ func TestPayloadsThatScriptsReadDifferentlyAreRefused(t *testing.T) {
 	})
 }
 
-// L41: a task that was done long ago is not applied again because somebody copied its row, whoever
+// A task that was done long ago is not applied again because somebody copied its row, whoever
 // finds the copy first.
-func TestL41ACopyOfAnOldRowIsNotApplied(t *testing.T) {
+func TestAtomicTransactions_ACopyOfAnOldRowIsNotApplied(t *testing.T) {
 	t.Parallel()
 	for _, adopted := range []bool{false, true} {
 		one(t, func(w world) {
@@ -192,9 +192,9 @@ func TestL41ACopyOfAnOldRowIsNotApplied(t *testing.T) {
 	}
 }
 
-// L41: another process may write above a note that this one has seen below the queue, because the
+// Another process may write above a note that this one has seen below the queue, because the
 // note is gone or the other one has not seen it yet. Its transactions are found there.
-func TestL41RowsWrittenAboveANoteAreFound(t *testing.T) {
+func TestAtomicTransactions_RowsWrittenAboveANoteAreFound(t *testing.T) {
 	t.Parallel()
 	for notes, removed := range []bool{true, false} {
 		one(t, func(w world) {

@@ -211,7 +211,7 @@ func TestWhatATransactionSaysOfItsRows(t *testing.T) {
 	}
 }
 
-// L42: transactions are in the order of their sequences, whatever the order of their rows.
+// Law OrderAndProgress: transactions are in the order of their sequences, whatever the order of their rows.
 func TestGroupsAreInSequence(t *testing.T) {
 	t.Parallel()
 	one := func(id string, at int, sequence int64) queueRow {
@@ -227,7 +227,7 @@ func TestGroupsAreInSequence(t *testing.T) {
 	assert.EqualSlices(t, unreadable, []int{4})
 }
 
-// L42: all rows of a transaction have the same number of attempts.
+// Law OrderAndProgress: all rows of a transaction have the same number of attempts.
 func TestSetCountsOneAttemptForTheGroup(t *testing.T) {
 	t.Parallel()
 	rows := rowsOf(good(), 2, 5, StatusPending)

@@ -119,7 +119,8 @@ func TestCallersOfABatchHaveTheirOwnAnswers(t *testing.T) {
 	})
 }
 
-// L41: a repeated transaction gets its old sequence. Another one with the same ids is refused.
+// Law AtomicTransactions: a repeated transaction gets its old sequence. Another one with the same
+// ids is refused.
 func TestReplays(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
@@ -180,7 +181,8 @@ func TestEnqueueRefusesUnknownTablesAndDependencies(t *testing.T) {
 	})
 }
 
-// L42: a failed transaction holds no other one back. Those that needed its effect fail themselves.
+// Law OrderAndProgress: a failed transaction holds no other one back. Those that needed its effect
+// fail themselves.
 func TestFailedTransactionsBlockNobody(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
@@ -207,8 +209,8 @@ func TestFailedTransactionsBlockNobody(t *testing.T) {
 	})
 }
 
-// L41: all tasks of a transaction are applied, or none. A task at another version than expected
-// fails.
+// Law AtomicTransactions: all tasks of a transaction are applied, or none. A task at another
+// version than expected fails.
 func TestGroupsAreAppliedWholeOrNotAtAll(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
@@ -234,8 +236,8 @@ func TestGroupsAreAppliedWholeOrNotAtAll(t *testing.T) {
 	})
 }
 
-// L43: people may add columns, move them, and insert rows. What makes a table unsafe fails its
-// transactions.
+// Law ManualEdits: people may add columns, move them, and insert rows. What makes a table unsafe
+// fails its transactions.
 func TestTablesThatPeopleChanged(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -276,7 +278,7 @@ func TestTablesThatPeopleChanged(t *testing.T) {
 	}
 }
 
-// L43: a process that remembers where a key was finds out that it stands elsewhere.
+// Law ManualEdits: a process that remembers where a key was finds out that it stands elsewhere.
 func TestTablesThatPeopleSorted(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
@@ -294,7 +296,7 @@ func TestTablesThatPeopleSorted(t *testing.T) {
 	})
 }
 
-// L43: new rows never overwrite what people wrote below a table or the queue.
+// Law ManualEdits: new rows never overwrite what people wrote below a table or the queue.
 func TestInsertsPushDownWhatPeopleWrote(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
@@ -354,7 +356,7 @@ func TestProcessIsBounded(t *testing.T) {
 		if why == nil || why.Why != sheets.WaitingBudget || behind == nil || behind.Behind != "t3" {
 			w.Errorf("waiting: got %v, want t3 for the budget and t4 behind t3", p.Waiting)
 		}
-		// L42: maxRuntime is checked before each transaction.
+		// Law OrderAndProgress: maxRuntime is checked before each transaction.
 		w.server.SetFaults(func(c sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: 4 * time.Second} })
 		p, err = q.ProcessTaskQueue(w.Context(), sheets.ProcessOptions{MaxRuntime: 10 * time.Second})
 		assert.Must(w, err)
@@ -366,8 +368,8 @@ func TestProcessIsBounded(t *testing.T) {
 	})
 }
 
-// L42: a batch writes sheets in byte order of their names, so that the same history always makes
-// the same requests.
+// Law OrderAndProgress: a batch writes sheets in byte order of their names, so that the same
+// history always makes the same requests.
 func TestSheetsAreWrittenInOrder(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {

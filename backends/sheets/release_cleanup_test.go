@@ -10,8 +10,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L160: a running process follows the record of another release's cleanup, instead of reading the finished rows again.
-func TestL160AProcessFollowsTheCleanupOfRelease39af6d8d(t *testing.T) {
+// A running process follows the record of another release's cleanup, instead of reading the finished rows again.
+func TestDetectableDuplicates_AProcessFollowsTheCleanupOfRelease39af6d8d(t *testing.T) {
 	t.Parallel()
 	batches, err := os.ReadFile("testdata/releases/39af6d8d-cleanup-batches.jsonl")
 	assert.Must(t, err)

@@ -56,8 +56,8 @@ func (w world) wantSameAsNew(q *sheets.Queue, ids ...string) {
 	}
 }
 
-// L160: after a cleanup, no process reads the finished transactions or the keys of a table again.
-func TestL160NoProcessRereadsTheQueueAfterACleanup(t *testing.T) {
+// After a cleanup, no process reads the finished transactions or the keys of a table again.
+func TestDetectableDuplicates_NoProcessRereadsTheQueueAfterACleanup(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
 		cleaner, other := w.large(1000), w.process()
@@ -80,8 +80,8 @@ func TestL160NoProcessRereadsTheQueueAfterACleanup(t *testing.T) {
 	})
 }
 
-// L160: the row numbers of a cleanup mean other transactions to a process that has missed an edit.
-func TestL160ACleanupAfterAnUnseenEditForgetsNoTransaction(t *testing.T) {
+// The row numbers of a cleanup mean other transactions to a process that has missed an edit.
+func TestDetectableDuplicates_ACleanupAfterAnUnseenEditForgetsNoTransaction(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		q := w.start()
@@ -100,8 +100,8 @@ func TestL160ACleanupAfterAnUnseenEditForgetsNoTransaction(t *testing.T) {
 	})
 }
 
-// L160: a process that has slept through some transactions, and through their cleanup, must read the table's keys again.
-func TestL160AnIdleProcessInsertsNoKeyTwice(t *testing.T) {
+// A process that has slept through some transactions, and through their cleanup, must read the table's keys again.
+func TestDetectableDuplicates_AnIdleProcessInsertsNoKeyTwice(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		idle, busy := w.large(100), w.process()
@@ -120,7 +120,7 @@ func TestL160AnIdleProcessInsertsNoKeyTwice(t *testing.T) {
 	})
 }
 
-func TestL160ProcessesAgreeAcrossCleanups(t *testing.T) {
+func TestDetectableDuplicates_ProcessesAgreeAcrossCleanups(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		rapid.SyncTest(rt, func(rt *rapid.T) {

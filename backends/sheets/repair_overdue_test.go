@@ -48,9 +48,9 @@ func (w world) processUntilPoison(process processFunc) (died bool) {
 	return ctx.Err() != nil
 }
 
-// L148: the remedy that Examine gives finds a transaction that kills every processor, wherever it is in
+// The remedy that Examine gives finds a transaction that kills every processor, wherever it is in
 // its batch.
-func TestL148ATransactionThatKillsItsProcessorIsFound(t *testing.T) {
+func TestDelaysFailNoTransaction_ATransactionThatKillsItsProcessorIsFound(t *testing.T) {
 	t.Parallel()
 	for _, at := range []int{0, 1, 6} {
 		subtest(t, fmt.Sprint(at), one, func(w world) {
@@ -74,8 +74,8 @@ func TestL148ATransactionThatKillsItsProcessorIsFound(t *testing.T) {
 	}
 }
 
-// L148: a short run every ten minutes finds only overdue transactions, and applies them in one write.
-func TestL148ATimedProcessorAppliesEverything(t *testing.T) {
+// A short run every ten minutes finds only overdue transactions, and applies them in one write.
+func TestDelaysFailNoTransaction_ATimedProcessorAppliesEverything(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		q := w.start()
@@ -94,8 +94,8 @@ func TestL148ATimedProcessorAppliesEverything(t *testing.T) {
 	})
 }
 
-// L148: two hours in which only some requests fail cost no attempt.
-func TestL148APartialOutageUsesNoAttempt(t *testing.T) {
+// Two hours in which only some requests fail cost no attempt.
+func TestDelaysFailNoTransaction_APartialOutageUsesNoAttempt(t *testing.T) {
 	t.Parallel()
 	for _, o := range outages {
 		subtest(t, o.name, one, func(w world) {
@@ -115,8 +115,8 @@ func TestL148APartialOutageUsesNoAttempt(t *testing.T) {
 	}
 }
 
-// L148: neither many quick restarts, nor an outage, nor a full spreadsheet fails a transaction.
-func TestL148DelaysFailNoTransaction(t *testing.T) {
+// Neither many quick restarts, nor an outage, nor a full spreadsheet fails a transaction.
+func TestDelaysFailNoTransaction_WhateverTheirCause(t *testing.T) {
 	t.Parallel()
 	subtest(t, "restarts", one, func(w world) {
 		w.enqueue(w.start(), insert("t", "x", "poison"))
@@ -154,8 +154,8 @@ func TestL148DelaysFailNoTransaction(t *testing.T) {
 	})
 }
 
-// L148: whatever blocks the queue is named, and can be removed.
-func TestL148TheHeadIsNamedAndCanBeDiscarded(t *testing.T) {
+// Whatever blocks the queue is named, and can be removed.
+func TestDelaysFailNoTransaction_TheHeadIsNamedAndCanBeDiscarded(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(w world){
 		"no process has finished it": func(w world) { w.processUntilPoison(inBulk) },
@@ -188,8 +188,8 @@ func TestL148TheHeadIsNamedAndCanBeDiscarded(t *testing.T) {
 	}
 }
 
-// L148: a transaction is either discarded or applied, and one that other software is applying is left alone.
-func TestL148DiscardNeverUndoesAnApply(t *testing.T) {
+// A transaction is either discarded or applied, and one that other software is applying is left alone.
+func TestDelaysFailNoTransaction_DiscardNeverUndoesAnApply(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
 		q, other := w.start(), w.process()

@@ -399,7 +399,7 @@ func TestCleanup(t *testing.T) {
 	})
 }
 
-// L43: the visible sheet is written from the canonical one. Edits of it are never read.
+// Law ManualEdits: the visible sheet is written from the canonical one. Edits of it are never read.
 func TestSyncProjection(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {

@@ -20,7 +20,7 @@ import (
 // simulation is several processes that work on one spreadsheet, with everything that can go wrong
 // between them and the service, and people who edit it. Its invariant: every acknowledged
 // transaction is applied exactly once, in the order of the sequences, or failed with a code and
-// without an effect. One that would succeed on its own never fails (L148).
+// without an effect. One that would succeed on its own never fails (law DelaysFailNoTransaction).
 type simulation struct {
 	world
 	processes []*sheets.Queue

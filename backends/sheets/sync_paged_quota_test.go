@@ -59,7 +59,8 @@ func (w world) keepReading(q *sheets.Queue, pause time.Duration) (stop func() ti
 	}
 }
 
-// L184: the caller uses 40 of the 42 reads a minute that Run leaves it, and never waits for one.
+// Law LargeSheetsAreStillCompared: the caller uses 40 of the 42 reads a minute that Run leaves it, and never waits for
+// one.
 func TestTheComparisonOfRunLeavesCallersTheirQuota(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -102,7 +103,8 @@ func (w world) withShortPages(title, long string) {
 	})
 }
 
-// L184: callers use all the reads that they can get, so a row that has been read changes before each further page.
+// Law LargeSheetsAreStillCompared: callers use all the reads that they can get, so a row that has been read changes
+// before each further page.
 func TestTheComparisonOfRunEndsWhileRowsChange(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
@@ -129,8 +131,8 @@ func TestTheComparisonOfRunEndsWhileRowsChange(t *testing.T) {
 	})
 }
 
-// L184: a caller uses all the reads that it can get. Those that are set aside here are too few for all pages in the five
-// minutes that Run gives a sync.
+// Law LargeSheetsAreStillCompared: a caller uses all the reads that it can get. Those that are set aside here are too
+// few for all pages in the five minutes that Run gives a sync.
 func TestTheComparisonOfRunEndsWithALowQuota(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)

@@ -28,8 +28,8 @@ func (w world) shown(q *sheets.Queue, txs ...sheets.Transaction) {
 	assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 }
 
-// L43: what people write in their own columns stays beside its row, whatever happens to the others,
-// and wherever they put it.
+// Law ManualEdits: what people write in their own columns stays beside its row, whatever happens to
+// the others, and wherever they put it.
 func TestNotesStayBesideTheirRows(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
@@ -48,7 +48,7 @@ func TestNotesStayBesideTheirRows(t *testing.T) {
 	})
 }
 
-// L43: a row without a key is people's own. Neither the import nor a sync changes it.
+// Law ManualEdits: a row without a key is people's own. Neither the import nor a sync changes it.
 func TestRowsWithoutAKeyAreKept(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
@@ -60,8 +60,8 @@ func TestRowsWithoutAKeyAreKept(t *testing.T) {
 	})
 }
 
-// L43: rows that people insert while a table is imported are imported, too. Nothing is removed by a
-// sync before the import is complete.
+// Law ManualEdits: rows that people insert while a table is imported are imported, too. Nothing is
+// removed by a sync before the import is complete.
 func TestAnImportLosesNoRow(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
@@ -91,8 +91,8 @@ func TestAnImportLosesNoRow(t *testing.T) {
 	})
 }
 
-// L43: a row that somebody adds between the last read of an import and its write is imported, too, and
-// the first sync keeps it.
+// Law ManualEdits: a row that somebody adds between the last read of an import and its write is
+// imported, too, and the first sync keeps it.
 func TestRowsAddedDuringAnImportAreImported(t *testing.T) {
 	t.Parallel()
 	for _, rows := range [][]string{nil, {"u1|Ann|", "u2|Bob|"}} { // A blank sheet, and one with rows.
@@ -130,8 +130,8 @@ func TestRowsAddedDuringAnImportAreImported(t *testing.T) {
 	}
 }
 
-// L43: a sync finds out that somebody moved rows between its read and its write, and mends what it
-// has written to the wrong ones.
+// Law ManualEdits: a sync finds out that somebody moved rows between its read and its write, and
+// mends what it has written to the wrong ones.
 func TestASyncMendsWhatItWroteToTheWrongRows(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -166,8 +166,8 @@ func TestASyncMendsWhatItWroteToTheWrongRows(t *testing.T) {
 	}
 }
 
-// L43: a cell that was written to the wrong row is mended there, so that notes stay beside their
-// rows.
+// Law ManualEdits: a cell that was written to the wrong row is mended there, so that notes stay
+// beside their rows.
 func TestNotesSurviveAMoveDuringASync(t *testing.T) {
 	t.Parallel()
 	one(t, func(w world) {
@@ -220,7 +220,8 @@ func TestResyncOverwritesEdits(t *testing.T) {
 	})
 }
 
-// L43: a visible sheet that was renamed is found by its id, and one that was deleted is made anew.
+// Law ManualEdits: a visible sheet that was renamed is found by its id, and one that was deleted is
+// made anew.
 func TestVisibleSheetsThatPeopleRenamedOrDeleted(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {

@@ -86,8 +86,8 @@ func TestBackupWhileWritersWrite(t *testing.T) {
 	}
 }
 
-// L32: a restore loses later writes, and new commits do not get their fences. The file is replaced,
-// as the documentation says, or overwritten through the backup API while it is open.
+// Law UniqueFences: a restore loses later writes, and new commits do not get their fences. The file
+// is replaced, as the documentation says, or overwritten through the backup API while it is open.
 func TestRestore(t *testing.T) {
 	t.Parallel()
 	for _, live := range []bool{false, true} {
@@ -124,7 +124,8 @@ func TestRestore(t *testing.T) {
 	}
 }
 
-// L32: while the clock stands still, a key that is deleted and written again gets no fence twice.
+// Law UniqueFences: while the clock stands still, a key that is deleted and written again gets no
+// fence twice.
 func TestFencesNeedNoClock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

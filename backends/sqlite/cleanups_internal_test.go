@@ -7,7 +7,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L166.
+// Law SharedCleanups.
 func TestConcurrentCleanups(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
@@ -20,7 +20,7 @@ func TestConcurrentCleanups(t *testing.T) {
 	assert.Equal(t, orphans, 0)
 }
 
-// L53.
+// Law AtomicDeletion.
 func TestAShortDeletionFinishesInterruptedOnes(t *testing.T) {
 	t.Parallel()
 	for _, length := range []int{3, 2 * entriesPerPage} {

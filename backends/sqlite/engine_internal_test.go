@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 )
 
-// Writes that share a transaction do the same as writes that come one by one. This is L39.
+// Writes that share a transaction do the same as writes that come one by one (law Isolation).
 func TestBatches(t *testing.T) {
 	t.Parallel()
 	alone, _ := openFile(t)

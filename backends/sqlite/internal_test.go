@@ -381,8 +381,8 @@ func TestVersionNumber(t *testing.T) {
 	}
 }
 
-// L49: a sweeper lists all the time, in a file that may hold millions of records, and a log may
-// have as many entries.
+// Law BoundedWork: a sweeper lists all the time, in a file that may hold millions of records, and a
+// log may have as many entries.
 func TestLookupsUseTheIndex(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
@@ -505,7 +505,7 @@ func TestSmallWritesAreSmall(t *testing.T) {
 }
 
 // A statement that fails is the end of its transaction, whatever the function returns that has run
-// it, and what was wrong with the data is permanent (L50).
+// it, and what was wrong with the data is permanent (law ExactlyOnceInTx).
 func TestFailureInATransaction(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)

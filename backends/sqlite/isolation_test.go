@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-func TestL89Isolation(t *testing.T) {
+func TestIsolationOfKeys_WhileManyAreStuck(t *testing.T) {
 	t.Parallel()
 	slow(t)
 	isolation.Run(t, isolation.Store{
@@ -24,7 +24,7 @@ func TestL89Isolation(t *testing.T) {
 }
 
 // It is not parallel, because its load needs the processor.
-func TestL122Recovery(t *testing.T) {
+func TestRecoveryOfStores_AfterEachFault(t *testing.T) {
 	slow(t)
 	path := newFile(t)
 	db := open(t, path, sqlite.Config{})

@@ -7,7 +7,7 @@ import (
 	"github.com/goferry/goferry/backends/sqlite"
 )
 
-// Records of two kinds do not affect each other. This is L39.
+// Records of two kinds do not affect each other (law Isolation).
 func TestKindsDoNotMeet(t *testing.T) {
 	t.Parallel()
 	storetest.KindsApart(t, open(t, newFile(t), sqlite.Config{}).Kind)

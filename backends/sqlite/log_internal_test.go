@@ -21,7 +21,7 @@ type cost struct {
 }
 
 // TestLogsCostTheirBatches compares the cost of a commit, and of a move, to a log of 100 entries
-// with that of 10,000. L49.
+// with that of 10,000 (law BoundedWork).
 func TestLogsCostTheirBatches(t *testing.T) {
 	t.Parallel()
 	commits, moves, laterCommits, laterMoves := costs(t, func(n int) string { return fmt.Sprintf("%09d", n) })

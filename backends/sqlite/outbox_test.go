@@ -30,13 +30,13 @@ func pay(t *testing.T, store *outbox.Store[outboxtest.Receipt], ids ...string) [
 	return outcomes
 }
 
-func TestL175Outbox(t *testing.T) {
+func TestRowsAreTheIndex_Outbox(t *testing.T) {
 	t.Parallel()
 	slow(t)
 	outboxtest.OnEngines(t, 20, open(t, newFile(t), sqlite.Config{}).Kind)
 }
 
-func TestL197ALostReplyKeepsTheOrderOfABatch(t *testing.T) {
+func TestOrderAfterALostReply_WithinABatch(t *testing.T) {
 	t.Parallel()
 	db := open(t, newFile(t), sqlite.Config{})
 

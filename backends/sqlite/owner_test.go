@@ -15,7 +15,7 @@ const application = "PRAGMA user_version = 7; PRAGMA application_id = 8; CREATE 
 
 var shared = sqlite.Config{Shared: true}
 
-// L119.
+// Law TheApplicationsFile.
 func TestSharedFile(t *testing.T) {
 	t.Parallel()
 	path := newFile(t)
@@ -26,7 +26,7 @@ func TestSharedFile(t *testing.T) {
 	open(t, path, sqlite.Config{Shared: true, Existing: true})
 }
 
-// L119.
+// Law TheApplicationsFile.
 func TestRejectedFileIsUnchanged(t *testing.T) {
 	t.Parallel()
 	tests := []struct {

@@ -83,9 +83,9 @@ func (h *hangingKey) keepBusy(t *testing.T, timeout time.Duration) {
 	})
 }
 
-// L144: once a key has hung for twenty minutes, it delays at most one in a hundred commands of other keys.
+// Once a key has hung for twenty minutes, it delays at most one in a hundred commands of other keys.
 // Its own callers wait for its attempts, or leave before those end.
-func TestL144AHangingKeyDelaysFewCommands(t *testing.T) {
+func TestBackoffOfAHangingKey_ItDelaysFewCommands(t *testing.T) {
 	t.Parallel()
 	slow(t)
 	for _, timeout := range []time.Duration{time.Minute, 4 * time.Second} {
@@ -104,8 +104,8 @@ func TestL144AHangingKeyDelaysFewCommands(t *testing.T) {
 	}
 }
 
-// L144: a request to retry ends a rest, also if it comes from another process.
-func TestL144RetryEndsTheRest(t *testing.T) {
+// A request to retry ends a rest, also if it comes from another process.
+func TestBackoffOfAHangingKey_RetryEndsTheRest(t *testing.T) {
 	t.Parallel()
 	for name, retry := range map[string]func(*testing.T, *hangingKey) error{
 		"service": func(t *testing.T, h *hangingKey) error { return h.Retry(t.Context(), "stuck", "view") },
@@ -136,8 +136,8 @@ func TestL144RetryEndsTheRest(t *testing.T) {
 	}
 }
 
-// L144: the request comes right after an attempt, while the keys that have timed out share a pause.
-func TestL144RetryDoesNotWaitForTheSharedPause(t *testing.T) {
+// The request comes right after an attempt, while the keys that have timed out share a pause.
+func TestBackoffOfAHangingKey_RetryDoesNotWaitForTheSharedPause(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h := openHangingKey(t)

@@ -9,8 +9,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L163: otherwise an older release would take the dump of a newer one for its own.
-func TestL163EveryMigrationChangesATable(t *testing.T) {
+// Otherwise an older release would take the dump of a newer one for its own.
+func TestRestoredDumps_EveryMigrationChangesATable(t *testing.T) {
 	t.Parallel()
 
 	for version := 1; version < len(migrations); version++ {
@@ -26,8 +26,7 @@ func TestL163EveryMigrationChangesATable(t *testing.T) {
 	}
 }
 
-// L161.
-func TestL161EveryUniqueIndexIsListed(t *testing.T) {
+func TestUniqueIndexes_EachIsListed(t *testing.T) {
 	t.Parallel()
 
 	db, err := sql.Open("sqlite", ":memory:")

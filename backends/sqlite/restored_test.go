@@ -59,8 +59,8 @@ const (
 	currentMark = "1735353970 2"
 )
 
-// L163: these releases have the three schemas that have existed.
-func TestL163DumpsOfEverySchemaOpen(t *testing.T) {
+// These releases have the three schemas that have existed.
+func TestRestoredDumps_OfEverySchemaOpen(t *testing.T) {
 	t.Parallel()
 
 	for _, release := range []string{"38d6b10", "b655c3e", "c609059"} {
@@ -71,8 +71,8 @@ func TestL163DumpsOfEverySchemaOpen(t *testing.T) {
 	}
 }
 
-// L163: the file also has tables of its own, and has passed through an editor that changes line endings.
-func TestL163ARestoredServiceResumes(t *testing.T) {
+// The file also has tables of its own, and has passed through an editor that changes line endings.
+func TestRestoredDumps_ARestoredServiceResumes(t *testing.T) {
 	t.Parallel()
 
 	dump := strings.ReplaceAll(dumpOf(t, "9764680b"), "\n", "\r\n")
@@ -87,8 +87,8 @@ func TestL163ARestoredServiceResumes(t *testing.T) {
 	wantValue(t, path, marks, currentMark)
 }
 
-// L163: a shared file has its version in a table, and its pragmas stay the application's.
-func TestL163ARestoredSharedFileStaysShared(t *testing.T) {
+// A shared file has its version in a table, and its pragmas stay the application's.
+func TestRestoredDumps_ARestoredSharedFileStaysShared(t *testing.T) {
 	t.Parallel()
 
 	path := loaded(t, dumpOf(t, "c609059")+"CREATE TABLE goferry_schema (version INTEGER NOT NULL) STRICT; INSERT INTO goferry_schema VALUES (2)")
@@ -98,8 +98,7 @@ func TestL163ARestoredSharedFileStaysShared(t *testing.T) {
 	wantValue(t, path, marks, "0 0")
 }
 
-// L163.
-func TestL163OnlyACompleteDumpIsAccepted(t *testing.T) {
+func TestRestoredDumps_MustBeComplete(t *testing.T) {
 	t.Parallel()
 
 	tests := []struct {
@@ -119,8 +118,8 @@ func TestL163OnlyACompleteDumpIsAccepted(t *testing.T) {
 	}
 }
 
-// L161: in SQLite, most unique indexes are lost only if their table is copied.
-func TestL161MissingUniqueIndexes(t *testing.T) {
+// In SQLite, most unique indexes are lost only if their table is copied.
+func TestUniqueIndexes_Missing(t *testing.T) {
 	t.Parallel()
 
 	const drop = "DROP INDEX entry_id;"

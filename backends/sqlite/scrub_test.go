@@ -14,8 +14,9 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L110: while the database is open, no free page, free cell or log frame holds an erased value. With
-// many keys SQLite also rebalances pages, which leaves fragments that only the documented VACUUM removes.
+// Law ErasureInTheDatabasesFiles: while the database is open, no free page, free cell or log frame holds
+// an erased value. With many keys SQLite also rebalances pages, which leaves fragments that only the
+// documented VACUUM removes.
 func TestErasedValuesLeaveTheFiles(t *testing.T) {
 	t.Parallel()
 	d := goferry.Define("users", func(_, c string) ([]string, error) { return []string{c}, nil }, func(_, e string) string { return e })

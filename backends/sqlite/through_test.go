@@ -49,7 +49,7 @@ func TestWriteThroughSimulation(t *testing.T) {
 }
 
 // RAISE(FAIL) keeps what its statement has written, and RAISE(ROLLBACK) ends the transaction.
-func TestL177WithATriggerOnTheRows(t *testing.T) {
+func TestAllOrNothing_WithATriggerOnTheRows(t *testing.T) {
 	t.Parallel()
 	for _, action := range []string{"ABORT", "FAIL", "ROLLBACK"} {
 		t.Run(action, func(t *testing.T) {

@@ -24,7 +24,7 @@ func commitEntries(t *testing.T, e durable.LogEngine, read backends.Fence, lengt
 	return fence
 }
 
-// L52: what was trimmed makes room for as much again, and so does what was deleted.
+// Law SafeTrimming: what was trimmed makes room for as much again, and so does what was deleted.
 func TestTrimMakesRoom(t *testing.T) {
 	t.Parallel()
 	const entries = 5000
@@ -54,7 +54,7 @@ func TestTrimMakesRoom(t *testing.T) {
 	}
 }
 
-// L52: a log is trimmed while a view is being registered, which has no mark there yet.
+// Law SafeTrimming: a log is trimmed while a view is being registered, which has no mark there yet.
 func TestTrimWhileAViewIsRegistered(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)
@@ -73,8 +73,8 @@ func TestTrimWhileAViewIsRegistered(t *testing.T) {
 	}
 }
 
-// L53: a call that deletes a log stops on the way. The next one does the rest, also if its own log
-// is not there.
+// Law AtomicDeletion: a call that deletes a log stops on the way. The next one does the rest, also
+// if its own log is not there.
 func TestDeleteGoesOn(t *testing.T) {
 	t.Parallel()
 	db, _ := openFile(t)

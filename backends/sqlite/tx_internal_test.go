@@ -61,7 +61,7 @@ func cancelAfterClose(ctx context.Context, tx *Tx) {
 }
 
 // A failing view writes nothing, spares the other writes of its transaction, and blames its entry
-// only if the data caused the failure (L50).
+// only if the data caused the failure (law ExactlyOnceInTx).
 func TestViewErrors(t *testing.T) {
 	t.Parallel()
 	const fine, poison, outage = "fine", "poison", "outage"
@@ -109,7 +109,7 @@ func TestViewErrors(t *testing.T) {
 	}
 }
 
-// L50: neither a savepoint nor a Tx that a view has left can undo or add to later writes.
+// Law ExactlyOnceInTx: neither a savepoint nor a Tx that a view has left can undo or add to later writes.
 func TestViewLeavesNothingOpen(t *testing.T) {
 	t.Parallel()
 	db := openWithTables(t, false)

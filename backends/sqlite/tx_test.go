@@ -10,7 +10,8 @@ import (
 	"github.com/goferry/goferry/backends/sqlite"
 )
 
-// L50, L51, L97 and L98: see storetest.InTx and storetest.Hints.
+// Laws ExactlyOnceInTx, RecordedSkips, GuessesAreChecked and JointCheckpoints: see storetest.InTx
+// and storetest.Hints.
 func TestInTx(t *testing.T) {
 	t.Parallel()
 	path := newFile(t)

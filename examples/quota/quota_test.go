@@ -66,7 +66,7 @@ func set(stored int, in input) (next, out int, changed bool) {
 	return in.number, in.number, stored != in.number
 }
 
-// L206: with the limiter, a spike of three times the quota is never throttled.
+// Law RecoveryFromSpikes: with the limiter, a spike of three times the quota is never throttled.
 func TestALimitedStoreSurvivesASpike(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

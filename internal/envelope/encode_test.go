@@ -42,7 +42,7 @@ func readsBack[T any](t interface{ Fatalf(string, ...any) }, c codec.Codec[T, []
 	}
 }
 
-// L78: whatever the encoders accept is decoded unchanged, at any depth.
+// Law ReadableData: whatever the encoders accept is decoded unchanged, at any depth.
 func FuzzCodecs(f *testing.F) {
 	f.Add("to", "type", []byte(`{"data":{"state":"\"data\":"}}`), uint16(0))
 	f.Add(`"data":`, `\"state":`, []byte(`{"data":"]\\","state":[0]}`), uint16(9999))

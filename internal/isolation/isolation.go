@@ -1,5 +1,6 @@
-// Package isolation tests on any database that stuck keys harm only themselves (L89), and that a
-// service recovers from faults by itself ([Recover], L122).
+// Package isolation tests on any database that stuck keys harm only themselves
+// (law IsolationOfKeys), and that a service recovers from faults by itself ([Recover],
+// law RecoveryOfStores).
 //
 // Each case of [Run] runs a service with default settings, makes something hang for some keys, and checks
 // that requests for other keys finish while it still hangs. It then removes the obstacle and checks

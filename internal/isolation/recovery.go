@@ -56,7 +56,8 @@ func Switch(on *atomic.Bool) func() (end func()) {
 	}
 }
 
-// Recover tests that a service recovers within 30 s from the faults of site, while its load continues (L122).
+// Recover tests that a service recovers within 30 s from the faults of site, while its load continues
+// (law RecoveryOfStores).
 func Recover(t *testing.T, site Site) {
 	l := startLoad(t, site)
 	l.wantRecovery("no fault")

@@ -75,7 +75,7 @@ func TestHealthyCallsAreSerial(t *testing.T) {
 	})
 }
 
-func TestL197LeadingInputsKeepTheirAnswers(t *testing.T) {
+func TestOrderAfterALostReply_LeadingInputsKeepTheirAnswers(t *testing.T) {
 	on(t, everyTarget(), func(t *testing.T, target target) {
 		for _, p := range []profile{lostReply, seeded(alone), seeded(rival)} {
 			p.onlyLeading = true
@@ -84,14 +84,14 @@ func TestL197LeadingInputsKeepTheirAnswers(t *testing.T) {
 	})
 }
 
-func TestL197ALogKeepsTheOrderOfABatch(t *testing.T) {
+func TestOrderAfterALostReply_InALog(t *testing.T) {
 	t.Parallel()
 	for _, p := range []profile{lostReply, seeded(alone), seeded(rival), seeded(resent), seeded(mixed)} {
 		requireSerial(t, search(onLogs(), p, slices.Concat(everyDomain(full), everyDomain(terse))...))
 	}
 }
 
-func TestL197AnOutboxWithOneWriterKeepsTheOrderOfABatch(t *testing.T) {
+func TestOrderAfterALostReply_InAnOutboxWithOneWriter(t *testing.T) {
 	on(t, append(outboxes(), smallWindow, largeBatches), func(t *testing.T, target target) {
 		requireSerial(t, search(target, seeded(alone), everyDomain(full)...))
 

@@ -1,4 +1,4 @@
-// Package ordertest checks that a batch keeps its order through faults (L197).
+// Package ordertest checks that a batch keeps its order through faults (law OrderAfterALostReply).
 //
 // One caller submits a batch whose inputs depend on their order. A [world] disturbs its requests, and may let a rival or a
 // sweeper act between them. Afterwards an oracle, which knows nothing of retries, searches for a serial execution with the same

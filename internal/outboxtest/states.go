@@ -9,7 +9,8 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
-// States checks outbox.StartFrom (L192) and the correction of a state (L193) with each option. table must be empty.
+// States checks outbox.StartFrom (law LoadedStates) and the correction of a state (law Corrections) with each
+// option. table must be empty.
 func States(t *testing.T, table outbox.Table[Receipt]) {
 	t.Helper()
 	configs := map[string]outbox.Config{

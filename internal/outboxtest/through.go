@@ -70,7 +70,7 @@ func WantStored(t *testing.T, engine durable.Engine, key string, fence backends.
 	assert.Equal(t, fmt.Sprintf("%s", rows), fmt.Sprintf("%s", StoredRows(ids...)))
 }
 
-// AllOrNothing checks L177 on an empty [ThroughEngine], whose database rejects the row bad. Several keys write at
+// AllOrNothing checks the law of that name on an empty [ThroughEngine], whose database rejects the row bad. Several keys write at
 // once, so that they can share transactions.
 func AllOrNothing(t *testing.T, engine durable.Engine, bad durable.StoredRow) {
 	t.Helper()

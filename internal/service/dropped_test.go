@@ -50,7 +50,7 @@ func (b bank) kill() {
 	synctest.Wait()
 }
 
-// L151.
+// Law ADroppedRouteRepeatsNothing.
 func TestAProcessThatRunsThroughADropAndAReturnRepeatsNothing(t *testing.T) {
 	run(t, func(db *database) {
 		db.payLongAgo()
@@ -66,7 +66,7 @@ func TestAProcessThatRunsThroughADropAndAReturnRepeatsNothing(t *testing.T) {
 	})
 }
 
-// L151.
+// Law ADroppedRouteRepeatsNothing.
 func TestADetourObservesTheCutoff(t *testing.T) {
 	run(t, func(db *database) {
 		db.payLongAgo()
@@ -89,7 +89,7 @@ func TestADetourObservesTheCutoff(t *testing.T) {
 	})
 }
 
-// L151.
+// Law ADroppedRouteRepeatsNothing.
 func TestOnlyOldEntriesWaitForTheReadOfTheCutoff(t *testing.T) {
 	run(t, func(db *database) {
 		db.payLongAgo()
@@ -110,7 +110,7 @@ func TestOnlyOldEntriesWaitForTheReadOfTheCutoff(t *testing.T) {
 	})
 }
 
-// L151.
+// Law ADroppedRouteRepeatsNothing.
 func TestAnOpenInTheMiddleOfADropDoesNotFixTheCutoff(t *testing.T) {
 	run(t, func(db *database) {
 		b := db.open(withRoutes("pay"))
@@ -133,7 +133,7 @@ func TestAnOpenInTheMiddleOfADropDoesNotFixTheCutoff(t *testing.T) {
 	})
 }
 
-// L155.
+// Law AnOperatorsMistakeIsRefusedOrUndone.
 func TestAProcessThatSendsOnADroppedRouteRegistersItAgain(t *testing.T) {
 	run(t, func(db *database) {
 		db.payLongAgo()
@@ -151,7 +151,8 @@ func TestAProcessThatSendsOnADroppedRouteRegistersItAgain(t *testing.T) {
 	})
 }
 
-// L155: the command is committed after the drop has checked the route, and cannot be delivered for hours.
+// Law AnOperatorsMistakeIsRefusedOrUndone: the command is committed after the drop has checked the route,
+// and cannot be delivered for hours.
 func TestACommandThatRacesWithADropIsDelivered(t *testing.T) {
 	failForMinutes := func(op string) func(bank) {
 		return func(b bank) {
@@ -192,7 +193,7 @@ func TestACommandThatRacesWithADropIsDelivered(t *testing.T) {
 	}
 }
 
-// L155: the other route may be the dropped one under a new name.
+// Law AnOperatorsMistakeIsRefusedOrUndone: the other route may be the dropped one under a new name.
 func TestARouteStaysDroppedWhileTheStoreHasAnUnknownOne(t *testing.T) {
 	run(t, func(db *database) {
 		db.payLongAgo()
@@ -249,7 +250,7 @@ func TestARouteThatHasBecomeIdleStaysDropped(t *testing.T) {
 	})
 }
 
-// L155.
+// Law AnOperatorsMistakeIsRefusedOrUndone.
 func TestARouteCannotBeDroppedBeforeItHasFinishedItsHistory(t *testing.T) {
 	for name, test := range map[string]struct {
 		start, added time.Duration // after the entry
@@ -299,7 +300,7 @@ func TestARegisteredRouteIsCheckedOnceAMinuteAfterItsFirstCommand(t *testing.T) 
 	})
 }
 
-// L155.
+// Law AnOperatorsMistakeIsRefusedOrUndone.
 func TestASecondDropDoesNotHideTheCommandsSinceTheFirst(t *testing.T) {
 	run(t, func(db *database) {
 		db.payLongAgo()
@@ -321,7 +322,7 @@ func TestASecondDropDoesNotHideTheCommandsSinceTheFirst(t *testing.T) {
 	})
 }
 
-// L155.
+// Law AnOperatorsMistakeIsRefusedOrUndone.
 func TestDroppingARouteThatNeverExistedHidesNoHistory(t *testing.T) {
 	run(t, func(db *database) {
 		b := db.open()
@@ -366,7 +367,7 @@ func TestADropRemovesTheStartThatAnOlderReleaseHasLeft(t *testing.T) {
 	})
 }
 
-// L151: until its time of return is stored, the cutoff of a route moves with the clock.
+// Law ADroppedRouteRepeatsNothing: until its time of return is stored, the cutoff of a route moves with the clock.
 func TestARouteWhoseReturnWasInterruptedGetsItsTimeOfReturn(t *testing.T) {
 	for name, finish := range map[string]func(db *database, running bank){
 		"from the running process": func(*database, bank) { sleep(2 * time.Minute) },

@@ -85,9 +85,9 @@ func (r request) needsRead() bool {
 // maxHeadEpoch returns the epoch of the newest head from which r may start, or 0 if there is none.
 //
 // The commit checks the ID of r, which is enough for a caller's command. But a request that goferry has generated, such
-// as a message, must not be applied again even if retention forgets its ID just before the commit (L112). Forgetting
-// leaves the fence unchanged. So the head must be older than the sending entry: such a head lacks the message, and its
-// fence proves that nothing was appended since.
+// as a message, must not be applied again even if retention forgets its ID just before the commit
+// (law RetentionRepeatsNoDelivery). Forgetting leaves the fence unchanged. So the head must be older than the sending
+// entry: such a head lacks the message, and its fence proves that nothing was appended since.
 func (r request) maxHeadEpoch() uint64 {
 	if strings.HasPrefix(r.id, reservedPrefix) {
 		return r.epoch

@@ -86,7 +86,8 @@ func (db *database) forgetBeforeNextCommit(letter relay.Letter) {
 	})
 }
 
-// L112: the cached head includes the message, so neither its fence nor the commit's check of the ID would stop a repeat.
+// Law RetentionRepeatsNoDelivery: the cached head includes the message, so neither its fence nor the commit's check of
+// the ID would stop a repeat.
 func TestARepeatedMessageNeverStartsFromANewerHead(t *testing.T) {
 	tests := map[string]func(relay.Letter) relay.Letter{
 		"from memory":    func(l relay.Letter) relay.Letter { return l },
@@ -106,7 +107,8 @@ func TestARepeatedMessageNeverStartsFromANewerHead(t *testing.T) {
 	}
 }
 
-// L112: a caller's command in the same batch could start from that head, but the message must not.
+// Law RetentionRepeatsNoDelivery: a caller's command in the same batch could start from that head, but the message must
+// not.
 func TestARepeatedMessageMakesItsWholeBatchRead(t *testing.T) {
 	run(t, func(db *database) {
 		b := db.open(withMessages)
@@ -124,8 +126,8 @@ func TestARepeatedMessageMakesItsWholeBatchRead(t *testing.T) {
 	})
 }
 
-// L112: another process has applied the message. The older head then has an outdated fence, so its commit fails, and
-// the read that follows is subject to the lease.
+// Law RetentionRepeatsNoDelivery: another process has applied the message. The older head then has an outdated
+// fence, so its commit fails, and the read that follows is subject to the lease.
 func TestAnOlderHeadDoesNotRepeatAForgottenMessage(t *testing.T) {
 	run(t, func(db *database) {
 		b, other := db.open(withMessages), db.open(withMessages)

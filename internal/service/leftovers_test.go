@@ -232,7 +232,7 @@ func TestARouteWithUndeliveredCommandsCannotBeDropped(t *testing.T) {
 	})
 }
 
-// L154: the route is added and removed while the process that reports it runs.
+// Law NoWorkIsAbandonedSilently: the route is added and removed while the process that reports it runs.
 func TestTheLagIncludesTheWorkOfOtherBuilds(t *testing.T) {
 	run(t, func(db *database) {
 		var pipeline service.Pipeline
@@ -275,7 +275,7 @@ func TestADroppedRouteLeavesTheLagAtOnce(t *testing.T) {
 	})
 }
 
-// L154.
+// Law NoWorkIsAbandonedSilently.
 func TestAShortLivedBuildWithoutRoutesFiresTheTimersThatAreDue(t *testing.T) {
 	run(t, func(db *database) {
 		db.leaveTimer(3, 5*time.Second)

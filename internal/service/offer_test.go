@@ -87,7 +87,7 @@ func (d *rollingDeployment) wantEachOnce() (largest int64) {
 	return largest
 }
 
-// L156.
+// Law HandoverAtClose.
 func TestAClosingProcessPassesABusyKeyOn(t *testing.T) {
 	for _, successors := range []int{1, 3} {
 		runCase(t, fmt.Sprint(successors, " successors"), func(db *database) {
@@ -108,7 +108,7 @@ func TestAClosingProcessPassesABusyKeyOn(t *testing.T) {
 	}
 }
 
-// L156: the writer lacks the view, and so relies on the closing process.
+// Law HandoverAtClose: the writer lacks the view, and so relies on the closing process.
 func TestAClosingProcessKeepsAKeyThatNoOtherTakes(t *testing.T) {
 	run(t, func(db *database) {
 		d := newRollingDeployment(db)
@@ -129,7 +129,8 @@ func TestAClosingProcessThatSoonCatchesUpOffersNothing(t *testing.T) {
 	})
 }
 
-// L156: an offer would take a second from Close, and nothing shows that another process is going to take the key.
+// Law HandoverAtClose: an offer would take a second from Close, and nothing shows that another process is going to
+// take the key.
 func TestAClosingProcessDeliversItsBacklogBeforeAnyOffer(t *testing.T) {
 	const backlog = 7
 	for name, test := range map[string]struct {
@@ -165,7 +166,7 @@ func TestAClosingProcessDeliversItsBacklogBeforeAnyOffer(t *testing.T) {
 	}
 }
 
-// L156. Each delivery is of one entry, so one of them ends just before the last.
+// Law HandoverAtClose. Each delivery is of one entry, so one of them ends just before the last.
 func TestAClosingProcessDeliversItsLastEntryBeforeAnyOffer(t *testing.T) {
 	run(t, func(db *database) {
 		other := db.open()
@@ -211,7 +212,7 @@ func (db *database) leaveStall(stall string) {
 	assert.Must(db, assert.Err(logs.Move(db.Context(), "a", db.log("a").Marks[0], backends.Move{Stall: stall})))
 }
 
-// L156.
+// Law HandoverAtClose.
 func TestOnlyOneProcessTakesAnOffer(t *testing.T) {
 	run(t, func(db *database) {
 		db.leaveStall(operator.Offered)
@@ -234,7 +235,7 @@ func TestAKeyIsTakenOverIfItsSuccessorCrashes(t *testing.T) {
 	})
 }
 
-// L156.
+// Law HandoverAtClose.
 func TestAnOfferIsNoFailureThatAnOperatorCanDiscard(t *testing.T) {
 	for _, stall := range []string{operator.Offered, operator.Taken} {
 		run(t, func(db *database) {

@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// L174: a backlog appears just after some commands, and is read 32 keys at a time if those were late.
+// Law CommandsComeFirst: a backlog appears just after some commands, and is read 32 keys at a time if those were late.
 func TestWhichCommandsMakeABacklogYield(t *testing.T) {
 	const never = time.Hour
 	tests := map[string]struct {

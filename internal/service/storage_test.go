@@ -87,12 +87,12 @@ func TestFinishedNeedsNoStoredFactsWithoutASender(t *testing.T) {
 		assert.Equal(db, db.log("a").Len, 0)
 		assert.NoError(db, b.Health(db.Context(), time.Minute))
 
-		b.delete("a") // L152: views may still have rows of the removed key.
+		b.delete("a") // Law DeletionAfterRemoval: views may still have rows of the removed key.
 		assert.EqualSlices(db, db.ids("a"), []string{envelope.TombstoneID(0)})
 	})
 }
 
-// L153, L151.
+// Laws AnOutageDoesNotOutlastAKey and ADroppedRouteRepeatsNothing.
 func TestNothingReliesOnFactsThatCannotBeStored(t *testing.T) {
 	run(t, func(db *database) {
 		db.useLongPrefix(factsNamespace)

@@ -40,7 +40,7 @@ func neverFinished[S any](d *service.Definition) {
 	}
 }
 
-// L127.
+// Law OnlyFinishedKeysAreRemoved.
 func TestAKeyWithOnlyRejectionsIsRemovedWhateverItsStateType(t *testing.T) {
 	for name, builds := range map[string][]option{
 		"a decimal":      {neverFinished[struct{ Total decimal }]},
@@ -67,7 +67,7 @@ func TestAKeyWithOnlyRejectionsIsRemovedWhateverItsStateType(t *testing.T) {
 	}
 }
 
-// L127.
+// Law OnlyFinishedKeysAreRemoved.
 func TestAZeroStateIsRecognizedAfterItsJSONHasShrunk(t *testing.T) {
 	type omitting struct {
 		Total int `json:",omitzero"`

@@ -123,7 +123,7 @@ func deleteSender(s scene) {
 	assert.Must(s, service.Delete(ctx, "a"))
 }
 
-// L107: Delete does not succeed before the views that callers wait for have the tombstone.
+// Law Deletion: Delete does not succeed before the views that callers wait for have the tombstone.
 func deleteWithFailingView(s scene) {
 	var fixed, erased atomic.Bool
 	errLocked := errors.New("locked")
@@ -149,7 +149,7 @@ func deleteWithFailingView(s scene) {
 	assert.DeepEqual(s, erased.Load(), true)
 }
 
-// L107: in any process, and however far behind it is, a follower gets the tombstone and then continues.
+// Law Deletion: in any process, and however far behind it is, a follower gets the tombstone and then continues.
 func followDeletion(s scene) {
 	service, other := open(s, counter()), open(s, counter())
 	s.submit(service, "a", "1", add{N: 1}, nil)

@@ -29,7 +29,8 @@ type Cluster struct {
 // promotion, and afterwards. The waits of all cases overlap, because only the last step waits for results.
 type failover struct{ before, during, promoted, after func() }
 
-// Failover checks L130 with one failover of cluster, during which every sort of delivery is about to commit.
+// Failover checks law NoDeliveryOutlivesItsSender with one failover of cluster, during which every sort of
+// delivery is about to commit.
 func Failover(t *testing.T, cluster Cluster) {
 	s := scene{T: t, db: cluster.DB}
 	all := []failover{undoneDetour(s)}

@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
-// L130.
+// Law NoDeliveryOutlivesItsSender.
 func TestNoDeliveryOutlivesItsSender(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

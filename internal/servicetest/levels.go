@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/internal/stable/erase"
 )
 
-func init() { cases["L111 a shop levels off"] = shopLevelsOff }
+func init() { cases["RetentionByAge: a shop levels off"] = shopLevelsOff }
 
 // shopLevelsOff places orders for ten periods. Each reserves stock at once, and ships it by a timer; the
 // two replies finish it. The first also has a timer that comes after its removal, unless the store is

@@ -27,7 +27,7 @@ func positiveSums() goferry.Definition[int, int, int] {
 	return goferry.Define("sums", decide, func(sum, n int) int { return sum + n })
 }
 
-// lookup checks L140.
+// lookup checks law Lookup.
 func lookup(s scene) {
 	ctx := s.Context()
 	sums, other := open(s, positiveSums()), open(s, positiveSums())
@@ -76,7 +76,7 @@ func lookup(s scene) {
 	check("k", "rejected", none, goferry.ErrTrimmed)
 }
 
-// keyPages checks L141, with characters that are special in a pattern or that some store escapes.
+// keyPages checks law PagesOfKeys, with characters that are special in a pattern or that some store escapes.
 func keyPages(s scene) {
 	ctx := s.Context()
 	sums := open(s, positiveSums())

@@ -15,8 +15,8 @@ import (
 
 func init() { cases["orphans"] = orphans }
 
-// L65: an audit removes a row only if its log has never had the ID. Each key has the rows of three
-// requests, and a stray one.
+// Law SafeRebuilds: an audit removes a row only if its log has never had the ID. Each key has the
+// rows of three requests, and a stray one.
 func orphans(s scene) {
 	ctx, engine := s.Context(), service.OpenStorage(s.db, "counter").Engine
 	d := counter(goferry.Subscription("rows", func(context.Context, entry) error { return nil }))

@@ -47,7 +47,7 @@ func (s scene) submitRecords(service *counters, prefix string, n, keys int) {
 	}
 }
 
-// L103: a key's requests keep their order, and fill whole batches.
+// Law OrderedBulkInput: a key's requests keep their order, and fill whole batches.
 func bulk(s scene) {
 	var batches atomic.Int64
 	d := counter()
@@ -61,7 +61,7 @@ func bulk(s scene) {
 	}
 }
 
-// L103: only an answer lets a key continue, wherever its batches end.
+// Law OrderedBulkInput: only an answer lets a key continue, wherever its batches end.
 func bulkAfterErrors(s scene) {
 	errBroken, skipped := errors.New("broken"), goferry.ErrSkipped
 	tests := map[string]struct {
@@ -97,7 +97,7 @@ func bulkAfterErrors(s scene) {
 	}
 }
 
-// L103: an old duplicate at the end of a batch whose commit fails does not let the next batch pass.
+// Law OrderedBulkInput: an old duplicate at the end of a batch whose commit fails does not let the next batch pass.
 func bulkAfterOutage(s scene) {
 	outage := faults.New(faults.Plan{})
 	d := goferry.Define("outage", func(_ int, c add) ([]add, error) {
@@ -118,7 +118,7 @@ func bulkAfterOutage(s scene) {
 	s.wantSum(service, "k", 1)
 }
 
-// L103: while bulk calls have more than the queue holds, other callers find room.
+// Law OrderedBulkInput: while bulk calls have more than the queue holds, other callers find room.
 func bulkSharesTheQueue(s scene) {
 	var held atomic.Bool
 	release := make(chan struct{})
@@ -150,7 +150,7 @@ func bulkSharesTheQueue(s scene) {
 	assert.DeepEqual(s, len(stats().Refused), 0)
 }
 
-// L105: of the requests that expect one offset, one is stored.
+// Law ExpectedOffset: of the requests that expect one offset, one is stored.
 func expectedOffset(s scene) {
 	services := []*counters{open(s, counter()), open(s, counter())}
 	at := func(process int, id string, offset int64, n int) (int64, error) {
@@ -188,7 +188,8 @@ func expectedOffset(s scene) {
 	}
 }
 
-// L106: messages, routed commands, timers and what returns from them have the metadata of the first attempt.
+// Law InheritedMetadata: messages, routed commands, timers and what returns from them have the metadata of
+// the first attempt.
 func metadata(s scene) {
 	route := goferry.Route("copy", "counter", func(e entry) []goferry.Send[add, add] {
 		if e.ID != "send" {

@@ -7,7 +7,8 @@ import (
 
 func init() { cases["reply to a reused key"] = replyToAReusedKey }
 
-// replyToAReusedKey holds back timers until their senders have been trimmed, or deleted and used again (L124).
+// replyToAReusedKey holds back timers until their senders have been trimmed, or deleted and used again
+// (law RepliesReachTheirSender).
 func replyToAReusedKey(s scene) {
 	ctx, held := s.Context(), make(chan struct{})
 	open(s, goferry.Define("stock", func(int, int) ([]int, error) { <-held; return nil, nil }, func(int, int) int { return 0 }))

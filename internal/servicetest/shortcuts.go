@@ -17,8 +17,8 @@ func init() {
 	cases["cached heads under load"] = cachedHeadsUnderLoad
 }
 
-// cachedHeads is for L97 and L98: a lone caller's commands need neither a read nor a write of the messages'
-// checkpoint, and a stale head changes no result.
+// cachedHeads checks laws GuessesAreChecked and JointCheckpoints: a lone caller's commands need neither a
+// read nor a write of the messages' checkpoint, and a stale head changes no result.
 func cachedHeads(s scene) {
 	other := open(s, counter())
 	caches := s.store.Virtual

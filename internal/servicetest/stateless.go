@@ -38,7 +38,7 @@ func (m metered) count(log durable.StoredLog, err error) (durable.StoredLog, err
 	return log, err
 }
 
-// L101: only State and Submit fetch the state.
+// Law ReadsWithoutState: only State and Submit fetch the state.
 func stateless(s scene) {
 	const size = 100_000
 	var bytes atomic.Int64

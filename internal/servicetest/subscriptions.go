@@ -47,7 +47,7 @@ func (s scene) wantMails(service *counters, want int) {
 	assert.Must(s, service.Close(s.Context()))
 }
 
-// L102: views get the entries from their first start on, including those from before they were added.
+// Law StartTime: views get the entries from their first start on, including those from before they were added.
 func storedStart(s scene) {
 	commit := func(id string) time.Time { // The entry is pending for the next process with the views.
 		plain := open(s, counter())
@@ -76,7 +76,8 @@ func storedStart(s scene) {
 	s.wantMails(both[0], 3)
 }
 
-// L204: after one entry from a clock that has reached the start, the views get those of slower clocks.
+// Law SlowClocks: after one entry from a clock that has reached the start, the views get those of
+// slower clocks.
 func slowClocks(s scene) {
 	ctx, start, store := s.Context(), time.Now().Add(time.Hour), service.OpenStorage(s.db, "counter").Store
 	slow := open(s, mailing(start))
@@ -110,7 +111,8 @@ func (w *warnings) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// L129: a view that lacks trimmed entries is reported, and one that is built from the states is complete.
+// Law IncompleteViews: a view that lacks trimmed entries is reported, and one that is built from the
+// states is complete.
 func viewAfterTrim(s scene) {
 	warningsOf := func(view goferry.View[add]) int64 {
 		d, w := counter(view), &warnings{}
@@ -186,7 +188,7 @@ func (b *broker) received() (entries, calls int) {
 	return entries, b.calls
 }
 
-// L104: 5,000 entries take at most 50 calls, both as they are committed and as a backlog.
+// Law SharedDeliveries: 5,000 entries take at most 50 calls, both as they are committed and as a backlog.
 func batches(keys int) func(scene) {
 	return func(s scene) {
 		n, keys := 5000, keys
@@ -206,7 +208,8 @@ func batches(keys int) func(scene) {
 	}
 }
 
-// L104: keys that fail or panic hold back only themselves, and one that hangs only those in its call.
+// Law SharedDeliveries: keys that fail or panic hold back only themselves, and one that hangs only
+// those in its call.
 func stuckBatches(s scene) {
 	b, fixed := &broker{scene: s, next: map[string]int64{}}, make(chan struct{})
 	fix := sync.OnceFunc(func() { close(fixed) })

@@ -11,7 +11,7 @@ import (
 )
 
 func init() {
-	cases["L115 a stuck timer is lag, and a waiting one is not"] = stuckTimerIsLag
+	cases["Timers: a stuck timer is lag, and a waiting one is not"] = stuckTimerIsLag
 	cases["a process that closes at once deletes the slots that it has delivered"] = closeDeletesSlots
 }
 

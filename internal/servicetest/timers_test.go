@@ -44,7 +44,7 @@ func wantCount[C, E any](s scene, service *goferry.Service[int, C, E], key strin
 	assert.DeepEqual(s, got, want)
 }
 
-func TestL115HealthyTimersAreNotHeldBack(t *testing.T) {
+func TestTimers_HealthyOnesAreNotHeldBack(t *testing.T) {
 	virtually(t, "by more failing ones than a detour holds", func(s scene) {
 		b, service := open(s, bells(nil)), open(s, alarms("bells"))
 		for n := range 5 {
@@ -83,7 +83,7 @@ func TestAProcessDeletesSlotsWhenItStarts(t *testing.T) {
 }
 
 // The service is down during the request, so a healthy command is undelivered too.
-func TestL117RejectAllSparesHealthyCommands(t *testing.T) {
+func TestRejectedByAnOperator_RejectAllSparesHealthyCommands(t *testing.T) {
 	for view, delay := range map[string]time.Duration{"goferry:route:bells": 0, envelope.TimersView: time.Minute} {
 		virtually(t, view, func(s scene) {
 			entry := stuck.EntryOf(s.db.Kind("alarms"), "clock", stuck.All)
@@ -114,7 +114,7 @@ func TestL117RejectAllSparesHealthyCommands(t *testing.T) {
 	}
 }
 
-func TestL117ARequestOutlastsAnOutage(t *testing.T) {
+func TestRejectedByAnOperator_ARequestOutlastsAnOutage(t *testing.T) {
 	virtually(t, "of commits", func(s scene) {
 		entry, f := stuck.EntryOf(s.db.Kind("alarms"), "clock", 0), faults.New(faults.Plan{})
 		s.db = goferry.WithFaults(s.db, f)

@@ -37,7 +37,8 @@ func trimmedKey(s scene) {
 	assert.Must(s, err)
 }
 
-// L77: Health reports a key that needs a Migrate: with retention from Open on, and otherwise once it is used.
+// Law SafeVersions: Health reports a key that needs a Migrate: with retention from Open on, and otherwise
+// once it is used.
 func missingMigrate(s scene) {
 	trimmedKey(s)
 	ctx, d := s.Context(), versioned(1)
@@ -56,7 +57,7 @@ func missingMigrate(s scene) {
 	}
 }
 
-// L77.
+// Law SafeVersions.
 func rollBackPastIdleVersion(s scene) {
 	trimmedKey(s)
 	middle, newest := open(s, versioned(1)), open(s, versioned(2))

@@ -54,7 +54,7 @@ func TestInstrument(t *testing.T) {
 	})
 }
 
-// L154.
+// Law NoWorkIsAbandonedSilently.
 func TestTheWorkOfARemovedRouteIsReported(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

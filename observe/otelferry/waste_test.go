@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// L134: the store throttles three attempts, and the caller leaves before the fourth succeeds.
+// Law WasteIsReported: the store throttles three attempts, and the caller leaves before the fourth succeeds.
 func TestWasteIsCounted(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

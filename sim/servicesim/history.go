@@ -60,7 +60,8 @@ type engine struct {
 func (e engine) CommitLog(ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry) (backends.Fence, []backends.Mark, error) {
 	e.run.mu.Lock()
 	defer e.run.mu.Unlock()
-	// Retention is not safe against a write that recreates a removed log, or adds a timer, after a long delay (L112).
+	// Retention is not safe against a write that recreates a removed log, or adds a timer, after a
+	// long delay (law RetentionRepeatsNoDelivery).
 	recreates := fence == 0 && len(e.run.tape[address{e.service, key}]) > 0
 	if e.beforePause.Load() && (recreates || e.addsTimers(added)) {
 		return 0, nil, &backends.Error{Op: "commit", Key: key, Class: backends.ErrConflict}

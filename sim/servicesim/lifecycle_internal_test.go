@@ -43,7 +43,9 @@ var shopTrials = rapid.Custom(func(t *rapid.T) trial {
 	return trial{scenario: s, world: settings.world, label: fmt.Sprintf("%s: %+v", p.name, settings)}
 })
 
-// L112, L124, L127, L151, L152, L153, L154, L155 and L157.
+// Laws RetentionRepeatsNoDelivery, RepliesReachTheirSender, OnlyFinishedKeysAreRemoved, ADroppedRouteRepeatsNothing,
+// DeletionAfterRemoval, AnOutageDoesNotOutlastAKey, NoWorkIsAbandonedSilently, AnOperatorsMistakeIsRefusedOrUndone and
+// AViewOutlastsItsKeys.
 func TestTheShopLosesNoMoney(t *testing.T) {
 	histories := fullHistories
 	if testing.Short() {

@@ -126,7 +126,7 @@ func (s *shop) checkStateView(o Outcome) error {
 	return nil
 }
 
-// L157.
+// Law AViewOutlastsItsKeys.
 func TestTheViewOfTheManualOutlastsItsKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		view := newStateView[int, int, int]()

@@ -98,8 +98,8 @@ func outlive(t *testing.T, client *clientv3.Client, seconds int64) {
 	})
 }
 
-// L146: the token has expired when 64 callers commit at once.
-func TestL146CallersShareALogin(t *testing.T) {
+// The token has expired when 64 callers commit at once.
+func TestLearnersAndLogins_CallersShareALogin(t *testing.T) {
 	t.Parallel()
 	const callers, ttl = 64, 5
 	cluster := start(t, etcdtest.Config{Nodes: 1, TokenTTL: ttl * time.Second})

@@ -19,8 +19,8 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L146: one member learns of a login 800 ms late, while callers keep writing through all members.
-func TestL146ALaggingMemberCausesNoLogin(t *testing.T) {
+// One member learns of a login 800 ms late, while callers keep writing through all members.
+func TestLearnersAndLogins_ALaggingMemberCausesNoLogin(t *testing.T) {
 	t.Parallel()
 
 	const lag, writers = 800 * time.Millisecond, 8

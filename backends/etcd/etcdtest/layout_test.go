@@ -85,7 +85,7 @@ func TestEmptyValues(t *testing.T) {
 	}
 }
 
-// Records of two kinds do not affect each other. This is L39.
+// Records of two kinds do not affect each other (law Isolation).
 func TestKinds(t *testing.T) {
 	t.Parallel()
 	storetest.KindsApart(t, open(t, common.Endpoints()...).Kind)

@@ -38,9 +38,9 @@ func (c *traffic) option() grpc.DialOption {
 	})
 }
 
-// L146: one of two endpoints is a learner, as while a member is replaced. The client takes them in turn, so
+// One of two endpoints is a learner, as while a member is replaced. The client takes them in turn, so
 // a lone caller that reads and writes meets the learner with every second request.
-func TestL146ALearnerAmongTheEndpoints(t *testing.T) {
+func TestLearnersAndLogins_ALearnerAmongTheEndpoints(t *testing.T) {
 	t.Parallel()
 	cluster := start(t, etcdtest.Config{Nodes: 1, ElectionTimeout: calm.ElectionTimeout})
 	client := enableAuth(t, cluster)

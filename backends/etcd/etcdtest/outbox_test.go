@@ -15,7 +15,7 @@ func TestOutbox(t *testing.T) {
 	outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](engine))
 }
 
-func TestL197ALostReplyKeepsTheOrderOfABatch(t *testing.T) {
+func TestOrderAfterALostReply_WithinABatch(t *testing.T) {
 	t.Parallel()
 	ordertest.Outboxes(t, open(t, common.Endpoints()...).Kind("test"))
 }

@@ -66,8 +66,8 @@ func accept(string) error { return nil }
 
 type provided = projected.Provided[*backends.Error, string, Entry, string, int]
 
-// InTx is for the laws L50 and L51. It has views that are written in the transactions of a store, in a table that
-// would show every row that is written twice.
+// InTx checks laws ExactlyOnceInTx and RecordedSkips. It has views that are written in the transactions
+// of a store, in a table that would show every row that is written twice.
 func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
 	view := projected.InTx("rows", (*till[Tx]).show)
 	write := projected.OnLogs(Entry.Ident,

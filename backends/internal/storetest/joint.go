@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Hints is for the laws L97 and L98, on an engine that follows the hints of a commit.
+// Hints checks laws GuessesAreChecked and JointCheckpoints, on an engine that follows the hints of a commit.
 func Hints[Tx any](t *testing.T, tables Tables[Tx]) {
 	for name, check := range map[string]func(*testing.T, *till[Tx]){"joined": joinedViews[Tx], "unread": unreadCommits[Tx]} {
 		t.Run(name, func(t *testing.T) {

@@ -37,7 +37,7 @@ func wantLag(t *testing.T, what string, lag func(context.Context) (backends.Lag,
 }
 
 // checkLag: a record counts from the commit that made it pending until it is projected, whatever is
-// committed to it meanwhile. L60. s must be empty, and is empty afterwards.
+// committed to it meanwhile (law StoredLag). s must be empty, and is empty afterwards.
 func checkLag(t *testing.T, s Subject) {
 	wantLag(t, "nothing", s.Lag, 0, moment{})
 	var a, b Record
@@ -59,7 +59,7 @@ func checkLag(t *testing.T, s Subject) {
 }
 
 // lateViews is checkLag for logs. A view that comes further is late since then, unless it has left
-// out entries. L60.
+// out entries (law StoredLag).
 func lateViews(t *testing.T, s Ledger) {
 	lag := func(ctx context.Context) (backends.Lag, error) { return s.Lag(ctx, "view") }
 	mustRegister(t, s, "view", "other")

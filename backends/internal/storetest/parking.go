@@ -43,8 +43,8 @@ func mustRefuse(t *testing.T, s Subject, key string, record Record, next backend
 }
 
 // checkParked: a refusal is kept with its record, under the fence of that, and a parked record waits
-// for nobody until a commit or a person lists it again. L32, L62, L63. s must be empty, and is empty
-// afterwards.
+// for nobody until a commit or a person lists it again (laws UniqueFences, ParkingBudget and
+// ParkingLosesNothing). s must be empty, and is empty afterwards.
 func checkParked(t *testing.T, s Subject) {
 	ctx := t.Context()
 	want := func(what string, pending bool, parked int64) {
@@ -131,7 +131,8 @@ func unparked(t *testing.T, s interface {
 }
 
 // parkedEntries: a view that lacks only entries that are parked is behind, and not listed, until a
-// commit or a person lists the key again. L47, L62, L63.
+// commit or a person lists the key again (laws DiscoverableBacklog, ParkingBudget and
+// ParkingLosesNothing).
 func parkedEntries(t *testing.T, s Ledger) {
 	ctx := t.Context()
 	lag := func(ctx context.Context) (backends.Lag, error) { return s.Lag(ctx, "view") }

@@ -79,7 +79,7 @@ func wantPending(t *testing.T, s Ledger, view string, shown int64) {
 	assert.EqualSlices(t, collect(t, s.Behind(t.Context(), view)), []string{"k"})
 }
 
-// L46 and L47: a checkpoint advances to the end of a log that is growing.
+// Laws MonotonicCheckpoints and DiscoverableBacklog: a checkpoint advances to the end of a log that is growing.
 func moveRacesCommit(t *testing.T, s Ledger) {
 	mustRegister(t, s, "view")
 	mustPost(t, s, "k", LedgerLog{}, 0)
@@ -90,7 +90,7 @@ func moveRacesCommit(t *testing.T, s Ledger) {
 	})
 }
 
-// L48: a view is registered while a log is created.
+// Law EveryViewTracked: a view is registered while a log is created.
 func registerRacesCommit(t *testing.T, s Ledger) {
 	race(t, func(n int, both func(a, b func() error)) {
 		view := fmt.Sprint("view", n)
@@ -100,7 +100,7 @@ func registerRacesCommit(t *testing.T, s Ledger) {
 	})
 }
 
-// L52: a view skips an entry that is being trimmed. Either the skip or the trim must yield.
+// Law SafeTrimming: a view skips an entry that is being trimmed. Either the skip or the trim must yield.
 func skipRacesTrim(t *testing.T, s Ledger) {
 	mustRegister(t, s, "view")
 	race(t, func(n int, both func(a, b func() error)) {
@@ -116,7 +116,7 @@ func skipRacesTrim(t *testing.T, s Ledger) {
 	})
 }
 
-// L53: a log is deleted while it grows. Only one of the two may succeed.
+// Law AtomicDeletion: a log is deleted while it grows. Only one of the two may succeed.
 func deleteRacesCommit(t *testing.T, s Ledger) {
 	race(t, func(n int, both func(a, b func() error)) {
 		log := mustPost(t, s, "k", mustRead(t, s, "k"), -1-n)

@@ -23,7 +23,7 @@ func (s sure) Commit(ctx context.Context, key string, read, next Record) (Record
 
 // The tests find a store that refuses a call whose context has ended. The kit of the sim package
 // does not, because it allows a store to refuse what it has not sent.
-func TestL33RefusalsForUnknownOutcomesAreFound(t *testing.T) {
+func TestThreeOutcomes_RefusalsForUnknownOutcomesAreFound(t *testing.T) {
 	t.Parallel()
 	s := OfViews(memory.New[string](Show))
 	if err := ended(t.Context(), s); err != nil {

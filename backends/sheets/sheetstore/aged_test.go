@@ -44,7 +44,7 @@ func TestAgedRestartAfterADay(t *testing.T) {
 	})
 }
 
-// L184: the hour includes a cleanup, the first sync and the slices of the comparison.
+// Law LargeSheetsAreStillCompared: the hour includes a cleanup, the first sync and the slices of the comparison.
 func TestAgedLedgerRunsForAnHour(t *testing.T) {
 	withAgedBook(t, func(_ *testing.T, b *agedBook) {
 		b.restart(*agedRows, func(lanes *Wallets) {

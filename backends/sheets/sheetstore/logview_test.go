@@ -179,7 +179,8 @@ func TestSubscriptionRemovesTheRowsOfADeletedKey(t *testing.T) {
 	}, sheets.Table{Name: "Notes", Key: "key", Columns: []string{"key", "text"}})
 }
 
-// L152: the tombstone has the offset 0, and the key is used again before the view gets it.
+// Law DeletionAfterRemoval: the tombstone has the offset 0, and the key is used again before the
+// view gets it.
 func TestSubscriptionRemovesTheRowsOfARemovedKey(t *testing.T) {
 	table := sheetstore.LogTable("Notes", "text")
 	withBook(t, func(t *testing.T, b book) {
@@ -212,7 +213,7 @@ func TestSubscriptionRemovesTheRowsOfARemovedKey(t *testing.T) {
 	}, table)
 }
 
-// L107: deleting a key in one service leaves the rows that another has for the same key.
+// Law Deletion: deleting a key in one service leaves the rows that another has for the same key.
 func TestServicesShareALogTable(t *testing.T) {
 	table := sheetstore.LogTable("Notes", "text")
 	withBook(t, func(t *testing.T, b book) {
@@ -245,7 +246,7 @@ func TestServicesShareALogTable(t *testing.T) {
 	}, sheets.Table{Name: "Notes", Key: "key", Columns: []string{"key", "text", "_origin"}})
 }
 
-// L43: the writer lacks the view, so the tombstone and the entry after it are delivered together.
+// Law ManualEdits: the writer lacks the view, so the tombstone and the entry after it are delivered together.
 func TestATombstoneLeavesTheLaterRowsOfItsKey(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {
 		db := goferry.Memory()

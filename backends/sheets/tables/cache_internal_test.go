@@ -34,7 +34,7 @@ func readAfterWrite(t *testing.T, pause time.Duration) {
 }
 
 // What a read returns that began before a write may be old. So it is not kept.
-func TestL72ReadsUnderWayAreNotKept(t *testing.T) { readAfterWrite(t, time.Second) }
+func TestConfirmedReads_ThoseUnderWayAreNotKept(t *testing.T) { readAfterWrite(t, time.Second) }
 
 // For the same reason a caller that comes after the write does not get its result.
-func TestL72ReadsUnderWayAreNotJoined(t *testing.T) { readAfterWrite(t, 0) }
+func TestConfirmedReads_ThoseUnderWayAreNotJoined(t *testing.T) { readAfterWrite(t, 0) }

@@ -42,7 +42,7 @@ type Everything struct {
 
 // What is stored comes back as it was, or is refused with the name of its column and without its
 // value.
-func TestL37ObjectsComeBack(t *testing.T) {
+func TestLosslessEncoding_ObjectsComeBack(t *testing.T) {
 	in(t, func(w world) {
 		service, err := w.server.Service(w.Context())
 		assert.Must(w, err)
@@ -82,7 +82,7 @@ func TestL37ObjectsComeBack(t *testing.T) {
 	})
 }
 
-func TestL37ValuesThatNoCellHolds(t *testing.T) {
+func TestLosslessEncoding_ValuesThatNoCellHolds(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
 		before := w.queued()

@@ -16,7 +16,7 @@ import (
 )
 
 // What a transaction does to a row is one task, whatever the calls were.
-func TestL70CallsForOneRowAreJoined(t *testing.T) {
+func TestRowVersions_CallsForOneRowAreJoined(t *testing.T) {
 	type call = func(ctx context.Context, users tables.Table[User], u *User) error
 	insert := func(ctx context.Context, users tables.Table[User], u *User) error { return users.Insert(ctx, u) }
 	update := func(ctx context.Context, users tables.Table[User], u *User) error {
@@ -74,7 +74,7 @@ func TestL70CallsForOneRowAreJoined(t *testing.T) {
 }
 
 // An object that is not what is in the table is refused with both versions, and nothing is sent.
-func TestL70OutdatedObjectsAreRefused(t *testing.T) {
+func TestRowVersions_OutdatedObjectsAreRefused(t *testing.T) {
 	in(t, func(w world) {
 		a, b := w.start(), w.open()
 		old, twin := w.find(b, "ann"), w.find(b, "ann")
@@ -101,7 +101,7 @@ func TestL70OutdatedObjectsAreRefused(t *testing.T) {
 }
 
 // If the cache hides the other write, the queue refuses the transaction. The error is the same.
-func TestL70OutdatedObjectsAreRefusedByTheQueue(t *testing.T) {
+func TestRowVersions_OutdatedObjectsAreRefusedByTheQueue(t *testing.T) {
 	in(t, func(w world) {
 		a, b := w.start(), w.open()
 		old, u := w.find(b, "ann"), w.find(a, "ann")
@@ -126,7 +126,7 @@ func TestNewerObjects(t *testing.T) {
 	})
 }
 
-func TestL70ChangedKeysAreRefused(t *testing.T) {
+func TestRowVersions_ChangedKeysAreRefused(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
 		assert.Must(w, c.users.Insert(w.Context(), &User{ID: "bob", Name: "Bob"}))
@@ -150,7 +150,7 @@ func TestL70ChangedKeysAreRefused(t *testing.T) {
 
 // An error of the function, or a panic, sends nothing. The tables of the transaction are of no use
 // after it.
-func TestL71TransactionsEnd(t *testing.T) {
+func TestUnitOfWork_TransactionsEnd(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
 		before, broken := w.queued(), errors.New("broken")
@@ -180,7 +180,7 @@ func TestL71TransactionsEnd(t *testing.T) {
 }
 
 // A transaction over several tables is applied as a whole.
-func TestL71TablesChangeTogether(t *testing.T) {
+func TestUnitOfWork_TablesChangeTogether(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
 		buy := func(number int) error {
@@ -206,7 +206,7 @@ func TestL71TablesChangeTogether(t *testing.T) {
 }
 
 // Whatever becomes of the request that writes a transaction, it is applied once.
-func TestL71LostAnswersAreSettled(t *testing.T) {
+func TestUnitOfWork_LostAnswersAreSettled(t *testing.T) {
 	for _, kind := range sheetstest.Kinds() {
 		if kind == sheetstest.Unauthenticated || kind == sheetstest.Forbidden {
 			continue // They say that nothing was written.
@@ -253,7 +253,7 @@ func TestRefusedTransactions(t *testing.T) {
 }
 
 // A process reads its own writes at once, and those of others when the cache is too old.
-func TestL72ReadsAreConfirmed(t *testing.T) {
+func TestConfirmedReads_SeeOwnWritesAtOnceAndOthersLater(t *testing.T) {
 	in(t, func(w world) {
 		a, b, uncached := w.start(), w.open(), w.open(tables.CacheFor(0))
 		w.wantName(b, "ann", "Ann")
@@ -275,7 +275,7 @@ func TestL72ReadsAreConfirmed(t *testing.T) {
 }
 
 // What a caller does to an object changes nothing for others who read it from the cache.
-func TestL72ObjectsAreNotShared(t *testing.T) {
+func TestConfirmedReads_ObjectsAreNotShared(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
 		w.find(c, "ann").Name = "changed"
@@ -288,7 +288,7 @@ func TestL72ObjectsAreNotShared(t *testing.T) {
 }
 
 // What is read while a write is under way is not returned after it.
-func TestL72WritesEmptyTheCache(t *testing.T) {
+func TestConfirmedReads_WritesEmptyTheCache(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()
 		time.Sleep(time.Minute) // Until no call waits for the quota.
@@ -321,7 +321,7 @@ func TestQueuedPartOfARow(t *testing.T) {
 }
 
 // Only FindPending shows what is queued. A read that asks for a transaction waits for it.
-func TestL72WhatIsQueued(t *testing.T) {
+func TestConfirmedReads_WhatIsQueued(t *testing.T) {
 	in(t, func(w world) {
 		a, b := w.start(), w.open()
 		w.wantName(b, "ann", "Ann")

@@ -2,7 +2,8 @@ package quota
 
 import "testing"
 
-// L200: without the hold of the ferry's window, busy keys get about half the rate, and calls on many keys fail.
+// Law BurstsRaiseNoLimit: without the hold of the ferry's window, busy keys get about half the rate, and calls
+// on many keys fail.
 func TestRetryKeepsUpUnderWindowsOfASecond(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -111,7 +111,7 @@ func (s shop) storeOldPayment(delivered bool) {
 	}
 }
 
-// L151.
+// Law ADroppedRouteRepeatsNothing.
 func TestADroppedRouteRepeatsNothing(t *testing.T) {
 	t.Parallel()
 	for _, prefix := range []string{"", "tenant."} {
@@ -133,7 +133,7 @@ func TestADropWithoutForceSaysThatItWouldBeRefused(t *testing.T) {
 	assert.ErrorContains(s, s.tryFerryctl("drop", "goferry:route:pay"), "has not delivered")
 }
 
-// L155.
+// Law AnOperatorsMistakeIsRefusedOrUndone.
 func TestGoferrysOwnLogsCannotBeErased(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -145,7 +145,7 @@ func TestGoferrysOwnLogsCannotBeErased(t *testing.T) {
 	}
 }
 
-// L155.
+// Law AnOperatorsMistakeIsRefusedOrUndone.
 func TestARemakeThatLosesRowsOrRepeatsCommandsIsReported(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -164,7 +164,7 @@ func TestARemakeThatLosesRowsOrRepeatsCommandsIsReported(t *testing.T) {
 	assert.ErrorContains(s, copyTo("-remake", "goferry:route:pay"), "would repeat its commands")
 }
 
-// L152.
+// Law DeletionAfterRemoval.
 func TestDeleteOfARemovedKey(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)

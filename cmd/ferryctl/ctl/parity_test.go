@@ -125,7 +125,7 @@ func (s shop) describe(key string) string {
 	return text
 }
 
-// L155.
+// Law AnOperatorsMistakeIsRefusedOrUndone.
 func TestFerryctlAndTheServiceAgree(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -24,8 +24,7 @@ var hardKeys = []string{
 	strings.Repeat("long", 50), "é\u202e", "😀\U000e0001", "\xff",
 }
 
-// L164.
-func TestL164PrintedKeysAreReadBack(t *testing.T) {
+func TestPrintedKeysAreArguments_RoundTrip(t *testing.T) {
 	t.Parallel()
 
 	for _, key := range hardKeys {
@@ -51,8 +50,8 @@ func TestL164PrintedKeysAreReadBack(t *testing.T) {
 	}
 }
 
-// L164. The commands share their flags, so the tests that run them in this process are not parallel.
-func TestL164PagesReachEveryKey(t *testing.T) {
+// The commands share their flags, so the tests that run them in this process are not parallel.
+func TestPrintedKeysAreArguments_PagesReachEveryKey(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "store.db")
 
 	db, err := sqlite.Open(t.Context(), path, sqlite.Config{Durability: sqlite.Relaxed})
@@ -78,8 +77,8 @@ func TestL164PagesReachEveryKey(t *testing.T) {
 	}
 }
 
-// L164: each K stands for a key, and V for another argument, which stays as it is.
-func TestL164EveryCommandTakesQuotedKeys(t *testing.T) {
+// Each K stands for a key, and V for another argument, which stays as it is.
+func TestPrintedKeysAreArguments_EveryCommandTakesQuotedKeys(t *testing.T) {
 	tests := map[string]string{
 		"inspect": "VK", "show": "VK", "timers": "VKK", "retry": "VKK", "unpark": "VKK", "verify": "VKK", "rebuild": "VKK",
 		"delete": "VK", "trim": "VKV", "discard": "VVKV", "reject": "VKV",
@@ -107,8 +106,8 @@ func TestL164EveryCommandTakesQuotedKeys(t *testing.T) {
 	}
 }
 
-// L164: a shell passes the key of an advised command on, and runs nothing in it.
-func TestL164AdviceCanBePasted(t *testing.T) {
+// A shell passes the key of an advised command on, and runs nothing in it.
+func TestPrintedKeysAreArguments_AdviceCanBePasted(t *testing.T) {
 	t.Parallel()
 
 	assert.Equal(t, shellKey("ann@example.com"), `"ann@example.com"`)
@@ -127,8 +126,7 @@ func TestL164AdviceCanBePasted(t *testing.T) {
 	}
 }
 
-// L164.
-func TestL164FindingsPrintKeysAsTheyAreDecoded(t *testing.T) {
+func TestPrintedKeysAreArguments_FindingsPrintKeysAsTheyAreDecoded(t *testing.T) {
 	t.Parallel()
 
 	assert.Equal(t, textOf(time.March), "3")

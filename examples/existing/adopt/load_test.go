@@ -26,7 +26,7 @@ func (b *Bank) loadingWith(load func(context.Context, string) (Wallet, error)) f
 	}
 }
 
-func TestL192LoadsThatHangOnTheWholePoolStopNoOtherAccount(t *testing.T) {
+func TestLoadedStates_LoadsThatHangOnTheWholePoolStopNoOtherAccount(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "prepare.sql", "adopt.sql")
 	d.run("CREATE TABLE opening AS SELECT * FROM account")

@@ -21,8 +21,8 @@ import (
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
-// L191: the reader is killed three times, and the server five times. The last reader imports most of the lines, so that a
-// leak would show.
+// Law NoOvertaking: the reader is killed three times, and the server five times. The last reader imports most of the
+// lines, so that a leak would show.
 func TestAnImportIsExactThroughKillsAndOutages(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -35,7 +35,7 @@ func revenueRows(t *testing.T, tables *sql.DB) string {
 	return query(t, tables, "SELECT string_agg(CAST(cents AS text), ' ' ORDER BY cents) FROM revenue")
 }
 
-// L157.
+// Law AViewOutlastsItsKeys.
 func TestRevenueOutlastsItsOrders(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		ctx := t.Context()

@@ -10,8 +10,8 @@ import (
 )
 
 // Confirmed reads what is stored for key and id, and gives that record to inspect. If inspect has found something to
-// report, Confirmed then waits until a failover cannot undo what was read (L179). After an error, the caller must discard
-// what inspect has found. A panic is returned as an error.
+// report, Confirmed then waits until a failover cannot undo what was read (law DurableAnswers). After an error, the
+// caller must discard what inspect has found. A panic is returned as an error.
 func Confirmed[R any, E error, K comparable, I any, ID comparable, S, O any](
 	write *fold.FoldWrite[R, E, K, I, ID, S, O], env R, ctx context.Context, key K, id ID,
 	inspect func(ctx context.Context, record S) (mustConfirm bool),

@@ -29,8 +29,8 @@ func isGranted(granted <-chan struct{}) bool {
 	}
 }
 
-// L135: a slot is not spent on a preparation while a prepared operation waits.
-func TestL135APreparedOperationReclaimsABorrowedSlot(t *testing.T) {
+// A slot is not spent on a preparation while a prepared operation waits.
+func TestBacklogsAreNoSlower_APreparedOperationReclaimsABorrowedSlot(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		slots := &fair.Slots{Limit: 1, MaxSlow: 8, MinPatience: time.Second}

@@ -17,7 +17,7 @@ import (
 	"github.com/goferry/goferry/internal/memengine"
 )
 
-// L107: a lost reply or a late write neither fails a deletion nor repeats it.
+// Law Deletion: a lost reply or a late write neither fails a deletion nor repeats it.
 func TestDeleteWithFaults(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		often := faults.Rate{P: 0.3}
@@ -31,7 +31,7 @@ func TestDeleteWithFaults(t *testing.T) {
 	})
 }
 
-// L107: a follower sees the tombstone, and does not mistake the log after a purge for its own.
+// Law Deletion: a follower sees the tombstone, and does not mistake the log after a purge for its own.
 func TestFollowThroughADeletion(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank())
@@ -64,7 +64,7 @@ func (d smallRows) CommitLog(ctx context.Context, key string, fence backends.Fen
 	return d.LogEngine.CommitLog(ctx, key, fence, state, added)
 }
 
-// L109: the previous version's state neither keeps an overwritten value nor limits the new one.
+// Law NoHiddenState: the previous version's state neither keeps an overwritten value nor limits the new one.
 func TestPreviousStateGivesWay(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db, d := smallRows{memengine.New()}, goferry.Define("text", echo, func(_, text string) string { return text })
@@ -91,7 +91,7 @@ func TestUIDsAreStable(t *testing.T) {
 	assert.DeepEqual(t, Entry{Key: "k", ID: "id", Offset: 7, Time: time.UnixMicro(9)}.UID(), "eb77760316b7116c43792d1b98f66000")
 }
 
-// L107: when Delete returns, the awaited views have the tombstone.
+// Law Deletion: when Delete returns, the awaited views have the tombstone.
 func TestDeleteWaitsForAwaitedViews(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var deleted atomic.Bool

@@ -190,7 +190,7 @@ func TestEnginesReportTheirTrouble(t *testing.T) {
 	})
 }
 
-// L107: what Trim and Delete have freed is scrubbed. If that fails, they succeed with a warning.
+// Law Deletion: what Trim and Delete have freed is scrubbed. If that fails, they succeed with a warning.
 func TestErasureScrubs(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		var log strings.Builder
@@ -228,7 +228,7 @@ func TestCallsEndWithTheirContextOrService(t *testing.T) {
 	})
 }
 
-// L77: no kind of view passes an entry that its build cannot decode.
+// Law SafeVersions: no kind of view passes an entry that its build cannot decode.
 func TestViewsWaitAtAnUndecodableEntry(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		submit(t, open(t, db, bank()), "a", 1, Transfer{"a", 0}, nil)

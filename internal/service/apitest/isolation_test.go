@@ -16,12 +16,12 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-func TestL89Isolation(t *testing.T) {
+func TestIsolationOfKeys_WhileManyAreStuck(t *testing.T) {
 	t.Parallel()
 	isolation.Run(t, isolation.Store{Open: func(*testing.T) goferry.DB { return goferry.Memory() }, Virtual: true})
 }
 
-// L87: the sweeper's visits hang too, and commits must not wait for them either.
+// Law HangingViews: the sweeper's visits hang too, and commits must not wait for them either.
 func TestAHangingAwaitedViewFailsNoCommand(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank(goferry.AwaitedView("hung", func(ctx context.Context, _ []Entry) error {
@@ -48,7 +48,7 @@ func TestAHangingAwaitedViewFailsNoCommand(t *testing.T) {
 	})
 }
 
-// L88: a full batch needs 25.6 seconds, which is more than its commit has.
+// Law ShrinkingBatches: a full batch needs 25.6 seconds, which is more than its commit has.
 func TestSlowCommandsOfOneKeyMakeProgress(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, goferry.Define("slow", func(_, c int) ([]int, error) {
@@ -71,8 +71,8 @@ func TestSlowCommandsOfOneKeyMakeProgress(t *testing.T) {
 	})
 }
 
-// L18 and L86: the store has ten connections. First it manages 25 commands a second, and gets a burst of
-// 3,000 without deadlines. Then it manages 200, and is offered 600.
+// Laws FairDispatch and StalledCalls: the store has ten connections. First it manages 25 commands a
+// second, and gets a burst of 3,000 without deadlines. Then it manages 200, and is offered 600.
 func TestAServiceOnAnOverloadedStore(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: runs without -short")

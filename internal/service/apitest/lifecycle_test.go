@@ -52,7 +52,7 @@ func lengthOf(t tb, db goferry.DB, service, key string) int64 {
 	return log.Len
 }
 
-// L127: the wallet is empty while its payment waits.
+// Law OnlyFinishedKeysAreRemoved: the wallet is empty while its payment waits.
 func TestAKeyInTheZeroStateGetsItsRefund(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		refunds := func(balance int, j job) int {
@@ -75,7 +75,8 @@ func TestAKeyInTheZeroStateGetsItsRefund(t *testing.T) {
 	})
 }
 
-// L127: the rejections arrive hours apart, so that the earlier ones are trimmed before the last.
+// Law OnlyFinishedKeysAreRemoved: the rejections arrive hours apart, so that the earlier ones are trimmed
+// before the last.
 func TestAKeyWithOnlyRejectionsIsRemoved(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := retaining(bank())
@@ -99,7 +100,8 @@ func TestAKeyWithOnlyRejectionsIsRemoved(t *testing.T) {
 	})
 }
 
-// L151: the route is emptied, removed and dropped, and each of those steps is rolled back.
+// Law ADroppedRouteRepeatsNothing: the route is emptied, removed and dropped, and each of those steps is
+// rolled back.
 func TestADroppedRouteRepeatsNothing(t *testing.T) {
 	t.Parallel()
 	for _, hasStart := range []bool{true, false} {
@@ -144,7 +146,7 @@ func TestADroppedRouteRepeatsNothing(t *testing.T) {
 	}
 }
 
-// L151: only the entries from before the drop are ignored.
+// Law ADroppedRouteRepeatsNothing: only the entries from before the drop are ignored.
 func TestARouteThatReturnsKeepsALaterStart(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		kill(open(t, db, dispatcher()))
@@ -161,7 +163,8 @@ func TestARouteThatReturnsKeepsALaterStart(t *testing.T) {
 	})
 }
 
-// L151, L154: an operator drops the route while a process still has it.
+// Laws ADroppedRouteRepeatsNothing and NoWorkIsAbandonedSilently: an operator drops the route while a
+// process still has it.
 func TestARouteThatIsDroppedTooEarlyLosesNothing(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
@@ -187,7 +190,8 @@ func TestARouteThatIsDroppedTooEarlyLosesNothing(t *testing.T) {
 	})
 }
 
-// L154: the deployment that added the route is rolled back before its command is delivered.
+// Law NoWorkIsAbandonedSilently: the deployment that added the route is rolled back before its command is
+// delivered.
 func TestTheCommandsOfARemovedRouteAreNotLostSilently(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, dispatcher())
@@ -208,7 +212,7 @@ func TestTheCommandsOfARemovedRouteAreNotLostSilently(t *testing.T) {
 	})
 }
 
-// L152: the build that deletes the key need not be the one that has removed it.
+// Law DeletionAfterRemoval: the build that deletes the key need not be the one that has removed it.
 func TestDeleteReachesTheViewsOfARemovedKey(t *testing.T) {
 	t.Parallel()
 	for _, stillRemoves := range []bool{true, false} {
@@ -243,7 +247,7 @@ func TestDeleteReachesTheViewsOfARemovedKey(t *testing.T) {
 	}
 }
 
-// L124: release 0.6 stored a timer without the entry that had sent it.
+// Law RepliesReachTheirSender: release 0.6 stored a timer without the entry that had sent it.
 func TestAnOldTimerOfAKeyThatWasOnceDeletedGetsItsReply(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, _ := open(t, db, dispatcher()), open(t, db, workers(nil))
@@ -268,7 +272,8 @@ func TestAnOldTimerOfAKeyThatWasOnceDeletedGetsItsReply(t *testing.T) {
 	})
 }
 
-// L153: the refund is sent five minutes before the order expires. It is the first that its service sends.
+// Law AnOutageDoesNotOutlastAKey: the refund is sent five minutes before the order expires. It is the
+// first that its service sends.
 func TestAnOutageDoesNotOutlastAKey(t *testing.T) {
 	t.Parallel()
 	for _, ids := range []time.Duration{20 * time.Minute, 30 * time.Hour} {
@@ -304,7 +309,7 @@ func TestAnOutageDoesNotOutlastAKey(t *testing.T) {
 	}
 }
 
-// L153: the key's own timer is due before it expires, and its destination is down.
+// Law AnOutageDoesNotOutlastAKey: the key's own timer is due before it expires, and its destination is down.
 func TestAKeyWaitsForTheReplyToATimerThatIsLate(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		orders := finishing(dispatcher(), true)
@@ -321,7 +326,8 @@ func TestAKeyWaitsForTheReplyToATimerThatIsLate(t *testing.T) {
 	})
 }
 
-// L115, L154: the build without routes opens either after the timer was scheduled, or before.
+// Laws Timers and NoWorkIsAbandonedSilently: the build without routes opens either after the timer was
+// scheduled, or before.
 func TestTimersOutliveTheLastRoute(t *testing.T) {
 	t.Parallel()
 	for _, opensFirst := range []bool{false, true} {

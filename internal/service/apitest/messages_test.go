@@ -43,7 +43,7 @@ func TestOpposingTransfersWithOneSlot(t *testing.T) {
 	})
 }
 
-// L76.
+// Law Compensation.
 func TestCompensationCannotBeRejected(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, slow(db, 1), bank())
@@ -57,7 +57,7 @@ func TestCompensationCannotBeRejected(t *testing.T) {
 	})
 }
 
-// L75.
+// Law ExactlyOnceMessages.
 func TestStuckMessage(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bankWith(func(balance int, c Command) ([]Event, error) {
@@ -103,7 +103,7 @@ func TestMoreMessagesThanTheQueueHolds(t *testing.T) {
 	})
 }
 
-// L75.
+// Law ExactlyOnceMessages.
 func TestABuildWithoutMessagesDeliversPendingOnes(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var fixed atomic.Bool
@@ -139,7 +139,7 @@ func TestABuildWithoutMessagesDeliversPendingOnes(t *testing.T) {
 	})
 }
 
-// L75: the messages of one entry arrive in the order of its events.
+// Law ExactlyOnceMessages: the messages of one entry arrive in the order of its events.
 func TestMessagesFollowTheirEvents(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bankWith(func(balance int, command Command) ([]Event, error) {

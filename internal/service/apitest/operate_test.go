@@ -13,8 +13,8 @@ import (
 // promptly covers a scan, and the wait of a process for a checkpoint that another has just written.
 const promptly = 6 * time.Second
 
-// L142: an operator's action takes effect without waiting for the backoff of the failed entry, which
-// grows to a minute. It does so whenever it comes, and whichever process has failed.
+// Law PromptRepairs: an operator's action takes effect without waiting for the backoff of the failed
+// entry, which grows to a minute. It does so whenever it comes, and whichever process has failed.
 func TestOperatorActionsEndTheBackoff(t *testing.T) {
 	t.Parallel()
 

@@ -70,7 +70,7 @@ func wantTill(t *testing.T, s *goferry.Service[till, int, int], cents int, ids .
 }
 
 // Callers share a batch, and every commit loses its reply. A request that fails would succeed after the one behind it.
-func TestL197AFailedCommandIsNotDecidedAgain(t *testing.T) {
+func TestOrderAfterALostReply_AFailedCommandIsNotDecidedAgain(t *testing.T) {
 	t.Parallel()
 	deposit := goferry.Request[int]{Key: "k", ID: "first", Command: 1}
 	last := goferry.Request[int]{Key: "k", ID: "last", Command: 5}

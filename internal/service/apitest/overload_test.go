@@ -187,9 +187,10 @@ func burst(perSecond, commands float64) traffic.Load {
 	}
 }
 
-// L121, L135: each load is about three quarters of what its consumer manages when it is not behind, and more
-// than it would manage if late deliveries were slower. The lanes must be quicker, or no backlog would form.
-func TestL135ConsumersCatchUpAfterABurst(t *testing.T) {
+// Laws RecoveryUnderLoad and BacklogsAreNoSlower: each load is about three quarters of what its consumer
+// manages when it is not behind, and more than it would manage if late deliveries were slower. The lanes
+// must be quicker, or no backlog would form.
+func TestBacklogsAreNoSlower_ConsumersCatchUpAfterABurst(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: runs without -short")
 	}
@@ -213,8 +214,8 @@ func TestL135ConsumersCatchUpAfterABurst(t *testing.T) {
 	}
 }
 
-// L206, L135: services with few slots, to keep the runs short.
-func TestL121AServiceRecoversFromASpike(t *testing.T) {
+// Laws RecoveryFromSpikes and BacklogsAreNoSlower: services with few slots, to keep the runs short.
+func TestRecoveryFromSpikes_OfAService(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		const call = 200 * time.Millisecond
@@ -251,9 +252,9 @@ func TestL121AServiceRecoversFromASpike(t *testing.T) {
 	})
 }
 
-// L135: a key's deliveries run one after another, so each write between them takes from its capacity. Here the heartbeat
+// A key's deliveries run one after another, so each write between them takes from its capacity. Here the heartbeat
 // is due just as a delivery of two entries ends.
-func TestL135AHotKeyCatchesUp(t *testing.T) {
+func TestBacklogsAreNoSlower_AHotKeyCatchesUp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		load := traffic.Load{
@@ -264,8 +265,8 @@ func TestL135AHotKeyCatchesUp(t *testing.T) {
 	})
 }
 
-// L134: a service needs no observer for it. Each commit outlasts its caller.
-func TestL134AServiceLogsWastedWork(t *testing.T) {
+// A service needs no observer for it. Each commit outlasts its caller.
+func TestWasteIsReported_ByAService(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var log bytes.Buffer
 		d := bank()

@@ -33,7 +33,7 @@ func reject(t tb, s *Bank, key string, offset int64, want int, wantError error) 
 	assert.DeepEqual(t, got, want)
 }
 
-// L76.
+// Law Compensation.
 func TestRejectMessages(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, failingBank(new(atomic.Bool)))
@@ -61,7 +61,7 @@ func TestRejectMessages(t *testing.T) {
 	})
 }
 
-// L76.
+// Law Compensation.
 func TestRejectMessagesToAnUnreadableReceiver(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
@@ -83,7 +83,7 @@ func TestRejectMessagesToAnUnreadableReceiver(t *testing.T) {
 	})
 }
 
-// L76: rejecting a compensation would send the money back and forth.
+// Law Compensation: rejecting a compensation would send the money back and forth.
 func TestAStuckCompensationCannotBeRejected(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
@@ -104,7 +104,8 @@ func TestAStuckCompensationCannotBeRejected(t *testing.T) {
 	})
 }
 
-// L76: the receiver recovers just before any one of the operator's calls to an unreliable store.
+// Law Compensation: the receiver recovers just before any one of the operator's calls to an
+// unreliable store.
 func TestRejectRacesWithDelivery(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -22,8 +22,9 @@ func brokenIf(broken bool) error {
 	return nil
 }
 
-// L112, L127: the checkpoint of a route or a slot is stuck before its command to "b", so the next process
-// repeats that. Meanwhile the sender, which has no policy, is not running.
+// Laws RetentionRepeatsNoDelivery and OnlyFinishedKeysAreRemoved: the checkpoint of a route or a slot is
+// stuck before its command to "b", so the next process repeats that. Meanwhile the sender, which has no
+// policy, is not running.
 func TestRetentionWaitsForTheSenderOfARoute(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -64,7 +65,7 @@ func TestRetentionWaitsForTheSenderOfARoute(t *testing.T) {
 	}
 }
 
-// L127: the balance 1 is finished, and in version 1 so is 2.
+// Law OnlyFinishedKeysAreRemoved: the balance 1 is finished, and in version 1 so is 2.
 func TestRetentionRemovesFinishedKeys(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var repaired atomic.Bool

@@ -57,7 +57,7 @@ func TestRetentionMustMakeSense(t *testing.T) {
 	assert.ErrorContains(t, err, "durable.Expirer")
 }
 
-// L111: on a busy key too, each window holds, and rows stop growing. Messages keep theirs for longer.
+// Law RetentionByAge: on a busy key too, each window holds, and rows stop growing. Messages keep theirs for longer.
 func TestRetentionUnderSteadyLoad(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db := newKinds()
@@ -76,7 +76,7 @@ func TestRetentionUnderSteadyLoad(t *testing.T) {
 	})
 }
 
-// L111: an idle key is trimmed in this version, and not by a build that cannot read its state.
+// Law RetentionByAge: an idle key is trimmed in this version, and not by a build that cannot read its state.
 func TestRetentionKeepsTheState(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		fill(t, logsOf(open(t, db, version0(nothing))), 5, 1)
@@ -93,7 +93,8 @@ func TestRetentionKeepsTheState(t *testing.T) {
 	})
 }
 
-// L112: the checkpoint is stuck at a message to "down", so each new process repeats the one to "b".
+// Law RetentionRepeatsNoDelivery: the checkpoint is stuck at a message to "down", so each new process
+// repeats the one to "b".
 func TestRetentionKeepsIDsOfStuckSenders(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db, d := newKinds(), retaining(bankWith(func(balance int, c Command) ([]Event, error) {
@@ -119,8 +120,8 @@ func TestRetentionKeepsIDsOfStuckSenders(t *testing.T) {
 	})
 }
 
-// L112: a delivery and a rejection have both seen a message as pending. They freeze, while another
-// process applies it and forgets its ID.
+// Law RetentionRepeatsNoDelivery: a delivery and a rejection have both seen a message as pending.
+// They freeze, while another process applies it and forgets its ID.
 func TestRetentionAndFrozenProcesses(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		hooked, schedule := beforeRead(db)
@@ -168,7 +169,8 @@ func (e troubled) ExpireLog(ctx context.Context, key string, entries []durable.S
 	return e.Engine.ExpireLog(ctx, key, entries)
 }
 
-// L113: three processes share one paced pass, which outlasts its lease and the keys that hang or fail.
+// Law RetentionIsSharedAndBounded: three processes share one paced pass, which outlasts its lease and the
+// keys that hang or fail.
 func TestRetentionIsSharedPacedAndIsolated(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db, d, logged, calls := newKinds(), bank(), &strings.Builder{}, &atomic.Int64{}
@@ -194,7 +196,7 @@ func TestRetentionIsSharedPacedAndIsolated(t *testing.T) {
 	})
 }
 
-// L112: a late message is not applied once its sender's log has been replaced.
+// Law RetentionRepeatsNoDelivery: a late message is not applied once its sender's log has been replaced.
 func TestALateMessageOfAPurgedSender(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		frozen, err := openIdle(t.Context(), db, bank())
@@ -248,7 +250,7 @@ func depositTwice(t *testing.T, db goferry.DB, d goferry.Definition[int, Command
 	assert.NoError(t, s.Close(t.Context()))
 }
 
-// L126: for five seconds one clock is a day ahead.
+// Law RetentionTrustsNoSingleClock: for five seconds one clock is a day ahead.
 func TestRetentionTrustsNoSingleClock(t *testing.T) {
 	const day = 24 * time.Hour
 	for name, tt := range map[string]struct {
@@ -288,7 +290,7 @@ func (readOnly) CommitLog(context.Context, string, backends.Fence, []byte, []dur
 	return 0, nil, errBroken
 }
 
-// L113: each cause keeps entries for longer than the policy allows.
+// Law RetentionIsSharedAndBounded: each cause keeps entries for longer than the policy allows.
 func TestHealthReportsAPolicyThatIsNotKept(t *testing.T) {
 	for want, cause := range map[string]func(*testing.T, kinds, adjustable, *goferry.Retention){
 		"Rate too low": func(_ *testing.T, _ kinds, _ adjustable, r *goferry.Retention) { r.Rate = 1 },
@@ -316,8 +318,8 @@ func TestHealthReportsAPolicyThatIsNotKept(t *testing.T) {
 	}
 }
 
-// L113: each program closes at once. It has time for a part of a page, and continues without waiting for
-// the lease or repeating a visit. A key that hangs is not passed over unreported.
+// Law RetentionIsSharedAndBounded: each program closes at once. It has time for a part of a page, and continues
+// without waiting for the lease or repeating a visit. A key that hangs is not passed over unreported.
 func TestRetentionInShortLivedPrograms(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db, e := newAdjustable()
@@ -354,8 +356,8 @@ func TestRetentionRemovesThePreviousStateOfIdleKeys(t *testing.T) {
 	})
 }
 
-// L111: the advice for Rate holds if each pass finds one entry of every key, and in the worst case, where
-// each entry causes visits of its own as it passes both windows.
+// Law RetentionByAge: the advice for Rate holds if each pass finds one entry of every key, and in the
+// worst case, where each entry causes visits of its own as it passes both windows.
 func TestRetentionAtTheAdvisedRate(t *testing.T) {
 	const window = 60
 	for _, keys := range []int{window / 3, 3 * window} {
@@ -379,7 +381,7 @@ func TestRetentionAtTheAdvisedRate(t *testing.T) {
 	}
 }
 
-// L111: the advice for Rate holds for finished keys, here two a second with two entries each.
+// Law RetentionByAge: the advice for Rate holds for finished keys, here two a second with two entries each.
 func TestFinishedKeysAtTheAdvisedRate(t *testing.T) {
 	const window, perSecond = 60, 2
 	synctest.Test(t, func(t *testing.T) {

@@ -39,8 +39,8 @@ func TestARouteThatIsRenamedInOneStepPaysEachOrderOnce(t *testing.T) {
 	})
 }
 
-// L123: the procedures of docs/deploying.md, with a rollback of every step and no drop. Each replaced process is killed
-// with commands that it could not deliver.
+// Law TheCommittingBuildDecides: the procedures of docs/deploying.md, with a rollback of every step and no drop. Each
+// replaced process is killed with commands that it could not deliver.
 func TestAnEmptyRouteRemovesOrRenamesARoute(t *testing.T) {
 	t.Parallel()
 	type rules = map[string]func(goferry.Entry[job]) []jobSend

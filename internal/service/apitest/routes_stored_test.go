@@ -27,7 +27,7 @@ func sending[C any](name, service string, commands ...C) goferry.View[job] {
 
 // The procedures of docs/deploying.md. Two successive builds commit to one key, in either order, and crash
 // before they move a checkpoint. The build of the first entry then delivers both again.
-func TestL123ChangingARoute(t *testing.T) {
+func TestTheCommittingBuildDecides_ChangingARoute(t *testing.T) {
 	type build struct {
 		routes map[string][]job
 		want   string // what arrives for an entry that it commits
@@ -70,7 +70,8 @@ func TestL123ChangingARoute(t *testing.T) {
 	}
 }
 
-// L123: the variants of a destination that is not open are named later, and each command keeps its service.
+// Law TheCommittingBuildDecides: the variants of a destination that is not open are named later, and each
+// command keeps its service.
 func TestCommandsAreStoredWithoutTheirDestination(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		for n, route := range []goferry.View[job]{sending("out", "workers", job{N: 1}), sending("out", "bank", Deposit{2}), sending[Command]("out", "bank", Deposit{3})} {
@@ -104,7 +105,7 @@ func TestTheStoredFormatOfSends(t *testing.T) {
 	})
 }
 
-func TestL123AnInvalidSendFailsItsCommand(t *testing.T) {
+func TestTheCommittingBuildDecides_AnInvalidSendFailsItsCommand(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		type send = goferry.Send[Command, Event]
 		invalid := map[string]send{
@@ -127,7 +128,7 @@ func TestL123AnInvalidSendFailsItsCommand(t *testing.T) {
 	})
 }
 
-// L123: a tombstone stores what it sends, too.
+// Law TheCommittingBuildDecides: a tombstone stores what it sends, too.
 func TestDeleteRunsTheRoutes(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, office(sending[job]("out", "workers")))
@@ -142,7 +143,7 @@ func TestDeleteRunsTheRoutes(t *testing.T) {
 	})
 }
 
-func TestL124AReplyDoesNotOutliveAPurge(t *testing.T) {
+func TestRepliesReachTheirSender_AReplyDoesNotOutliveAPurge(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, _ := open(t, db, dispatcher()), open(t, db, workers(nil))
 		for _, key := range []string{"gone", "reused"} {
@@ -157,7 +158,7 @@ func TestL124AReplyDoesNotOutliveAPurge(t *testing.T) {
 }
 
 // All commands have the same variant. The destination takes ten seconds for those of one entry.
-func TestL92OnlyCommandsThatSendWait(t *testing.T) {
+func TestBoundedTransit_OnlyCommandsThatSendWait(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		slowly := workers(func() error { time.Sleep(10 * time.Millisecond); return nil })
 		slowly.Lanes.MaxBatch = 16

@@ -108,7 +108,7 @@ func kill(services ...interface{ Close(context.Context) error }) {
 	}
 }
 
-func TestL114TheResultOutlastsATrim(t *testing.T) {
+func TestRoutesApplyOnce_TheResultOutlastsATrim(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		f := faults.New(faults.Plan{})
 		s, w := open(t, goferry.WithFaults(db, f), dispatcher()), open(t, goferry.WithFaults(db, f), workers(func() error {
@@ -129,7 +129,7 @@ func TestL114TheResultOutlastsATrim(t *testing.T) {
 	})
 }
 
-func TestL115TimersAreOnTimeAndHoldNothingBack(t *testing.T) {
+func TestTimers_AreOnTimeAndHoldNothingBack(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
 		time.Sleep(300 * time.Millisecond)
@@ -163,7 +163,7 @@ func slotsOf(t tb, db goferry.DB) (n int64) {
 }
 
 // The timers are spread evenly over 1 to 30 days. A listing returns one row for each slot.
-func TestL116WaitingTimersCostLittle(t *testing.T) {
+func TestCheapWaiting_ManyTimers(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		cost := func(timers int) (calls, rows int64) {
 			var count atomic.Int64
@@ -187,8 +187,8 @@ func TestL116WaitingTimersCostLittle(t *testing.T) {
 	})
 }
 
-// L91: for commands and for timers that share a slot.
-func TestL91AStuckDestinationOfARoute(t *testing.T) {
+// For commands and for timers that share a slot.
+func TestIndependentDestinations_AStuckDestinationOfARoute(t *testing.T) {
 	for name, obstacle := range obstacles {
 		for _, delay := range []time.Duration{0, time.Minute} {
 			t.Run(fmt.Sprint(name, delay), func(t *testing.T) {
@@ -211,7 +211,7 @@ func TestL91AStuckDestinationOfARoute(t *testing.T) {
 	}
 }
 
-func TestL92ARouteSlowsItsSenders(t *testing.T) {
+func TestBoundedTransit_ARouteSlowsItsSenders(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		slowly := workers(func() error { time.Sleep(time.Millisecond); return nil })
 		slowly.Lanes.MaxBatch = 16
@@ -225,7 +225,7 @@ func TestL92ARouteSlowsItsSenders(t *testing.T) {
 	})
 }
 
-func TestL117AnOperatorRejectsAStuckCommand(t *testing.T) {
+func TestRejectedByAnOperator_AStuckCommand(t *testing.T) {
 	for view, delay := range map[string]time.Duration{jobRoute: 0, envelope.TimersView: time.Second} {
 		t.Run(view, func(t *testing.T) {
 			withMemoryDB(t, func(t *testing.T, db goferry.DB) {
@@ -247,7 +247,7 @@ func TestL117AnOperatorRejectsAStuckCommand(t *testing.T) {
 	}
 }
 
-func TestL118ANewRouteNeedsAStart(t *testing.T) {
+func TestExplicitStart_OfANewRoute(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		old, w := open(t, db, office()), open(t, db, workers(nil))
 		assign(t, old, "a", 1, 0, "w")
@@ -263,7 +263,7 @@ func TestL118ANewRouteNeedsAStart(t *testing.T) {
 	})
 }
 
-func TestL115ATimerDoesNotRecreateADeletedKey(t *testing.T) {
+func TestTimers_DoNotRecreateADeletedKey(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, w := open(t, db, dispatcher()), open(t, db, workers(nil))
 		assign(t, s, "a", 1, 0, "gone")
@@ -357,7 +357,7 @@ func TestAnEntryThatARouteIgnoresCostsOnlyItsCommit(t *testing.T) {
 	})
 }
 
-// L114: a rejected command counts as the predecessor of one that comes in a later batch.
+// Law RoutesApplyOnce: a rejected command counts as the predecessor of one that comes in a later batch.
 func TestARouteContinuesAfterARejection(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := workers(broken)

@@ -41,7 +41,7 @@ func secondBank() goferry.Definition[money, Command, Event] {
 	return d
 }
 
-// L73, L75, L76, L77 and L79.
+// Laws OneResultPerID, ExactlyOnceMessages, Compensation, SafeVersions and BatchingIsInvisible.
 func TestSimulation(t *testing.T) {
 	t.Parallel()
 	banks := servicesim.For(secondBank(), bankCommands())
@@ -68,7 +68,7 @@ func TestSimulation(t *testing.T) {
 	servicesim.Check(t, servicesim.For(bank(), nil), banks)
 }
 
-// L114 and L115.
+// Laws RoutesApplyOnce and Timers.
 func TestSimulationOfRoutes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: runs without -short")
@@ -85,7 +85,7 @@ func TestSimulationOfRoutes(t *testing.T) {
 	servicesim.Check(t, senders, receivers)
 }
 
-// L77: the simulation found that version 0 mistook the absence of a previous state for its own.
+// Law SafeVersions: the simulation found that version 0 mistook the absence of a previous state for its own.
 func TestARollbackDoesNotUndoADeletion(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, secondBank())

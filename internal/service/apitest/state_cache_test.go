@@ -28,8 +28,9 @@ func describeHall(h hall, owner string) ([]string, error) {
 	return []string{fmt.Sprint(h.Count, h.Prices, *h.Rows[0], h.Owner)}, nil
 }
 
-// L143: whatever happens to memory that evolve has put into a state, or has kept a reference to, the next
-// command sees the state as it was committed. That includes changes while the commit is under way.
+// Law CachedStatesArePrivate: whatever happens to memory that evolve has put into a state, or has kept a
+// reference to, the next command sees the state as it was committed. That includes changes while the
+// commit is under way.
 func TestSharedMemoryCannotChangeACommittedState(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var spoil atomic.Pointer[func()]

@@ -47,7 +47,7 @@ func fill(t *testing.T, store envelope.Store, n, event int) {
 	assert.NoError(t, err)
 }
 
-// L77.
+// Law SafeVersions.
 func TestTwoBuildsEvolveEachEventOnce(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var evolved atomic.Int64
@@ -114,7 +114,7 @@ func TestReadsDoNotRepeatARebuild(t *testing.T) {
 	})
 }
 
-// L77.
+// Law SafeVersions.
 func TestRebuildOfARecreatedKey(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, version1(nothing))
@@ -127,7 +127,7 @@ func TestRebuildOfARecreatedKey(t *testing.T) {
 	})
 }
 
-// L77.
+// Law SafeVersions.
 func TestTrimmedLogsNeedMigrate(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		older, d := open(t, db, version0(nothing)), version1(nothing)
@@ -149,7 +149,7 @@ func TestTrimmedLogsNeedMigrate(t *testing.T) {
 	})
 }
 
-// L77.
+// Law SafeVersions.
 func TestUnreadableDataIsNeverAWrongState(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		forgetful := version1(nothing)
@@ -169,7 +169,8 @@ func TestUnreadableDataIsNeverAWrongState(t *testing.T) {
 	})
 }
 
-// L77: the previous state serves only the version that wrote it, and a failing Migrate gives no state.
+// Law SafeVersions: the previous state serves only the version that wrote it, and a failing Migrate
+// gives no state.
 func TestAThirdVersion(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		submit(t, open(t, db, version0(nothing)), "k", 1, 1, nil)

@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// L73.
+// Law OneResultPerID.
 func TestAnIDKeepsItsAnswer(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank())
@@ -47,7 +47,7 @@ func inOneBatch(calls ...func()) {
 	callers.Wait()
 }
 
-// L74.
+// Law NoOtherCommandsResult.
 func TestMismatch(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
@@ -65,7 +65,7 @@ func TestMismatch(t *testing.T) {
 	})
 }
 
-// L74.
+// Law NoOtherCommandsResult.
 func TestANewFieldIsNoMismatch(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		type noted struct {
@@ -83,7 +83,7 @@ func TestANewFieldIsNoMismatch(t *testing.T) {
 	})
 }
 
-// L75.
+// Law ExactlyOnceMessages.
 func TestInvalidRequests(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, bank())
@@ -129,7 +129,7 @@ func tally() goferry.Definition[map[string]float64, string, string] {
 	})
 }
 
-// L79.
+// Law BatchingIsInvisible.
 func TestFailuresSpareTheirNeighbours(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := tally()
@@ -184,7 +184,7 @@ func TestDecideFailsAfterALateWrite(t *testing.T) {
 	})
 }
 
-// L79.
+// Law BatchingIsInvisible.
 func TestEvolveCannotChangeCommandsOrEvents(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, goferry.Define("alias", echo, func(_, event []int) []int { event[0]++; return event }))
@@ -195,7 +195,7 @@ func TestEvolveCannotChangeCommandsOrEvents(t *testing.T) {
 	})
 }
 
-// L79.
+// Law BatchingIsInvisible.
 func TestDecideCannotChangeABigInt(t *testing.T) {
 	type account struct{ Cents *big.Int }
 	decide := func(a account, cents int64) ([]int64, error) {
@@ -216,7 +216,8 @@ func TestDecideCannotChangeABigInt(t *testing.T) {
 	})
 }
 
-// L105: a wrong offset is a certain failure only once the write of an earlier attempt cannot arrive.
+// Law ExpectedOffset: a wrong offset is a certain failure only once the write of an earlier attempt
+// cannot arrive.
 func TestWrongOffsetAfterALateWrite(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		other := open(t, db, bank())

@@ -25,7 +25,7 @@ func beforeRead(db goferry.DB) (_ goferry.DB, schedule func(n int64, do func()))
 	return goferry.WithFaults(db, hooked), func(n int64, do func()) { next = do; left.Store(n) }
 }
 
-// L202: each build can still use a key that the other wrote and it trimmed, and so can the other.
+// Law TrimsKeepStates: each build can still use a key that the other wrote and it trimmed, and so can the other.
 func TestTrimStoresTheRebuiltState(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		older, newer := open(t, db, version0(nothing)), open(t, db, version1(nothing))
@@ -46,7 +46,7 @@ func TestTrimStoresTheRebuiltState(t *testing.T) {
 	})
 }
 
-// L202: Migrate may know less than the events do.
+// Law TrimsKeepStates: Migrate may know less than the events do.
 func TestTrimPrefersARebuildToMigrate(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := version1(nothing)
@@ -58,7 +58,7 @@ func TestTrimPrefersARebuildToMigrate(t *testing.T) {
 	})
 }
 
-// L202.
+// Law TrimsKeepStates.
 func TestTrimKeepsTheEntriesOfAnUnreadableState(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		older, forgetful := open(t, db, version0(nothing)), version1(nothing)
@@ -75,7 +75,8 @@ func TestTrimKeepsTheEntriesOfAnUnreadableState(t *testing.T) {
 	})
 }
 
-// L202: the old build writes after the new one has stored its state, and before it deletes entries.
+// Law TrimsKeepStates: the old build writes after the new one has stored its state, and before it
+// deletes entries.
 func TestTrimBesideAnOlderBuild(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		older, d := open(t, db, version0(nothing)), version1(nothing)
@@ -91,7 +92,8 @@ func TestTrimBesideAnOlderBuild(t *testing.T) {
 	})
 }
 
-// L202: a build trims a deleted key without storing a state, and another build then uses the key again.
+// Law TrimsKeepStates: a build trims a deleted key without storing a state, and another build then uses
+// the key again.
 func TestTrimOfADeletedKey(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
@@ -108,7 +110,7 @@ func TestTrimOfADeletedKey(t *testing.T) {
 	})
 }
 
-// L202: a rebuild must not return the state of only those entries that it found.
+// Law TrimsKeepStates: a rebuild must not return the state of only those entries that it found.
 func TestRebuildDuringATrim(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := version1(nothing)
@@ -124,7 +126,7 @@ func TestRebuildDuringATrim(t *testing.T) {
 	})
 }
 
-// L202: a short page would tell the caller that it has reached the end.
+// Law TrimsKeepStates: a short page would tell the caller that it has reached the end.
 func TestHistoryDuringATrim(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		hooked, schedule := beforeRead(db)

@@ -28,7 +28,7 @@ type optional[T any] struct {
 	Value T `json:"value,omitempty,omitzero"`
 }
 
-// L79: decoding is skipped where possible, which must never be observable.
+// Law BatchingIsInvisible: decoding is skipped where possible, which must never be observable.
 func TestCallbacksSeeWhatIsStored(t *testing.T) {
 	t.Parallel()
 	type unstored struct {

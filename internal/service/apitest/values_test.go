@@ -70,7 +70,7 @@ func wantPlainJSON(t *testing.T, store envelope.Store, key string) {
 	}
 }
 
-// L78: each limit is exactly what the envelope leaves of the depth that encoding/json decodes.
+// Law ReadableData: each limit is exactly what the envelope leaves of the depth that encoding/json decodes.
 func TestNestingLimits(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, nesting())
@@ -100,7 +100,7 @@ func store(t *testing.T, logs envelope.Store, key string, entry envelope.Entry, 
 	assert.NoError(t, err)
 }
 
-// L78.
+// Law ReadableData.
 func TestTooDeepEntriesOfEarlierBuildsAreRead(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s := open(t, db, nesting())
@@ -148,7 +148,7 @@ func tickets() goferry.Definition[ticket, string, string] {
 	})
 }
 
-// L78.
+// Law ReadableData.
 func TestUnreadableStatesAreNotStored(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := tickets()
@@ -167,7 +167,7 @@ func TestUnreadableStatesAreNotStored(t *testing.T) {
 	})
 }
 
-// L78.
+// Law ReadableData.
 func TestUnreadableStatesOfEarlierBuildsAreRebuilt(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		s, note := open(t, db, tickets()), envelope.Entry{Events: []envelope.Value{{Data: `"note"`}}}
@@ -181,7 +181,7 @@ func TestUnreadableStatesOfEarlierBuildsAreRebuilt(t *testing.T) {
 	})
 }
 
-// L78.
+// Law ReadableData.
 func TestUnreadableCommandsAndEventsAreNotStored(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var event, message, compensation phase
@@ -198,7 +198,7 @@ func TestUnreadableCommandsAndEventsAreNotStored(t *testing.T) {
 	})
 }
 
-// L78.
+// Law ReadableData.
 func TestCyclicValuesAreRefused(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		type object = map[string]any
@@ -214,7 +214,7 @@ func concatenation() goferry.Definition[string, string, string] {
 	return goferry.Define("text", echo, func(state, e string) string { return state + e })
 }
 
-// L78: the JSON of a string has two more bytes than its text.
+// Law ReadableData: the JSON of a string has two more bytes than its text.
 func TestSizeLimits(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		for key, set := range map[string]func(*goferry.Definition[string, string, string]){
@@ -290,7 +290,7 @@ func TestMaxWeightBoundsBatches(t *testing.T) {
 	})
 }
 
-// L79: JSON changes each of these states in a way that evolve can see.
+// Law BatchingIsInvisible: JSON changes each of these states in a way that evolve can see.
 func TestStateDoesNotDependOnBatching(t *testing.T) {
 	t.Parallel()
 	sameState(t, map[string]any{"n": 1.0}, func(s map[string]any) map[string]any {

@@ -25,7 +25,7 @@ func byInitials() goferry.Definition[map[string]int, Transfer, Transfer] {
 	})
 }
 
-// L78.
+// Law ReadableData.
 func TestAStateWithInvalidTextIsNotStored(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := byInitials()
@@ -43,7 +43,7 @@ func TestAStateWithInvalidTextIsNotStored(t *testing.T) {
 	})
 }
 
-// L78.
+// Law ReadableData.
 func TestAWindowWithInvalidTextIsNotStored(t *testing.T) {
 	type window = fold.Recent[string, int]
 	decide := func(_ window, id []byte) ([][]byte, error) { return [][]byte{id}, nil }

@@ -24,7 +24,7 @@ func (h hiddenTens) MarshalJSONTo(e *jsontext.Encoder) error { return h.n.Marsha
 
 func (h *hiddenTens) UnmarshalJSONFrom(d *jsontext.Decoder) error { return h.n.UnmarshalJSONFrom(d) }
 
-// L79.
+// Law BatchingIsInvisible.
 func TestTheMethodsOfJSONV2DecideWhatIsStored(t *testing.T) {
 	t.Parallel()
 	sameState(t, 30, func(n tens) tens { return n + 15 })

@@ -30,7 +30,8 @@ func depositAll(t *testing.T, s *Bank, keys, each int) {
 	assert.DeepEqual(t, results[len(requests)-1].Offset, int64(each-1))
 }
 
-// L104: after a shared call has failed, every entry comes again as it was. A request to wait is honoured.
+// Law SharedDeliveries: after a shared call has failed, every entry comes again as it was. A request to
+// wait is honoured.
 func TestAFailedBatchIsDeliveredAgain(t *testing.T) {
 	t.Parallel()
 	for name, failure := range map[string]error{"broken": errBroken, "throttled": throttled{errBroken}} {
@@ -64,7 +65,7 @@ func TestAFailedBatchIsDeliveredAgain(t *testing.T) {
 	}
 }
 
-// L104.
+// Law SharedDeliveries.
 func TestBatchesAreBounded(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var mu sync.Mutex
@@ -81,7 +82,7 @@ func TestBatchesAreBounded(t *testing.T) {
 	})
 }
 
-// L104: a call that is slow, even beyond its deadline, is neither overtaken nor repeated.
+// Law SharedDeliveries: a call that is slow, even beyond its deadline, is neither overtaken nor repeated.
 func TestAKeyIsInOneCallAtATime(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var seen recorder
@@ -104,7 +105,8 @@ func TestAKeyIsInOneCallAtATime(t *testing.T) {
 	})
 }
 
-// L104 and L121: a sink that takes one call at a time gets 50 entries a second, each for another key.
+// Laws SharedDeliveries and RecoveryUnderLoad: a sink that takes one call at a time gets 50 entries a
+// second, each for another key.
 func TestBatchesFormWhileTheSinkIsBusy(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: runs without -short")
@@ -146,7 +148,7 @@ func TestBatchesFormWhileTheSinkIsBusy(t *testing.T) {
 	}
 }
 
-// L104: each timeout halves the calls of the keys that shared one with a key that hangs.
+// Law SharedDeliveries: each timeout halves the calls of the keys that shared one with a key that hangs.
 func TestKeysGetAwayFromOneThatHangs(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var delivered atomic.Int64
@@ -163,7 +165,7 @@ func TestKeysGetAwayFromOneThatHangs(t *testing.T) {
 	})
 }
 
-// L103: every call returns its slots, or the next would wait for them.
+// Law OrderedBulkInput: every call returns its slots, or the next would wait for them.
 func TestBulkCallsDoNotWaitForEarlierOnes(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		began := time.Now()

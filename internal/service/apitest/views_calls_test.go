@@ -101,7 +101,7 @@ func depositToKeys(t *testing.T, s *Bank, prefix string, n int, pause time.Durat
 	}
 }
 
-func TestL178MaxCallsCoversNewEntriesBacklogsAndRetries(t *testing.T) {
+func TestBoundedHandlerCalls_MaxCallsCoversNewEntriesBacklogsAndRetries(t *testing.T) {
 	withBothSubscriptions(t, func(t *testing.T, db goferry.DB, view partnerView) {
 		depositToKeys(t, open(t, db, bank()), "old", 40, 0)
 
@@ -122,7 +122,7 @@ func TestL178MaxCallsCoversNewEntriesBacklogsAndRetries(t *testing.T) {
 	})
 }
 
-func TestL178WaitingForATurnCutsOffNoCall(t *testing.T) {
+func TestBoundedHandlerCalls_WaitingForATurnCutsOffNoCall(t *testing.T) {
 	withBothSubscriptions(t, func(t *testing.T, db goferry.DB, view partnerView) {
 		p := partnerTaking(55 * time.Second)
 		s := open(t, db, bank(view(p).MaxCalls(1)))
@@ -135,7 +135,7 @@ func TestL178WaitingForATurnCutsOffNoCall(t *testing.T) {
 	})
 }
 
-func TestL178ACallThatIgnoresItsContextKeepsItsTurn(t *testing.T) {
+func TestBoundedHandlerCalls_ACallThatIgnoresItsContextKeepsItsTurn(t *testing.T) {
 	withBothSubscriptions(t, func(t *testing.T, db goferry.DB, view partnerView) {
 		answer := make(chan struct{})
 		p := &partner{serve: func(ctx context.Context, _ []Entry) error {
@@ -273,7 +273,7 @@ func TestMaxCallsDeliversHealthyKeysBetweenTheHalvesOfARetry(t *testing.T) {
 	})
 }
 
-func TestL178NewEntriesCutOffNoHalfOfABatchThatFailsOnce(t *testing.T) {
+func TestBoundedHandlerCalls_NewEntriesCutOffNoHalfOfABatchThatFailsOnce(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var calls atomic.Int64
 		p := &partner{serve: func(ctx context.Context, _ []Entry) error {

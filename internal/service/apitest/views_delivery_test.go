@@ -70,7 +70,7 @@ func crashed(t *testing.T, db goferry.DB, d goferry.Definition[int, Command, Eve
 	close(dead)
 }
 
-func TestL90HangingKeysDoNotDelayASubscription(t *testing.T) {
+func TestFairBackgroundWork_HangingKeysDoNotDelayASubscription(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var seen recorder
 		s := open(t, db, bank(goferry.Subscription("mail", func(ctx context.Context, e Entry) error {
@@ -87,7 +87,7 @@ func TestL90HangingKeysDoNotDelayASubscription(t *testing.T) {
 	})
 }
 
-func TestL90BackfillIsPacedAndYieldsToLiveEntries(t *testing.T) {
+func TestFairBackgroundWork_BackfillIsPacedAndYieldsToLiveEntries(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		const keys, rate = 600, 20
 		deposit(t, []*Bank{open(t, db, bank())}, keys, 1)
@@ -126,7 +126,7 @@ func TestL90BackfillIsPacedAndYieldsToLiveEntries(t *testing.T) {
 	})
 }
 
-func TestL90FailingViewBacksOff(t *testing.T) {
+func TestFairBackgroundWork_FailingViewBacksOff(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		const keys = 500
 		deposit(t, []*Bank{open(t, db, bank())}, keys, 1)
@@ -274,7 +274,7 @@ func TestFollowersSharePolls(t *testing.T) {
 }
 
 // The second entry is committed while the first is being delivered.
-func TestL100DeliveriesReadOnlyWhatWasNotHandedOver(t *testing.T) {
+func TestDeliveryWithoutARead_OfWhatWasHandedOver(t *testing.T) {
 	tests := map[string]struct {
 		padding int
 		delay   time.Duration
@@ -312,8 +312,8 @@ func TestL100DeliveriesReadOnlyWhatWasNotHandedOver(t *testing.T) {
 	}
 }
 
-// L100. Each call of the store takes 50 ms, and 600 new keys arrive each second. For a while the handler
-// is too slow for that.
+// Law DeliveryWithoutARead. Each call of the store takes 50 ms, and 600 new keys arrive each second. For
+// a while the handler is too slow for that.
 func TestSubscriptionCatchesUpUnderLoad(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		const perSecond, latency = 600, 50 * time.Millisecond
@@ -343,7 +343,8 @@ func TestSubscriptionCatchesUpUnderLoad(t *testing.T) {
 	})
 }
 
-// L100. The key is removed and used again while its first entry waits for a busy subscription.
+// Law DeliveryWithoutARead. The key is removed and used again while its first entry waits for a busy
+// subscription.
 func TestHandedEntriesDoNotOvertakeThoseOfANewLog(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		var seen []string

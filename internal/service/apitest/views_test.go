@@ -163,7 +163,7 @@ func deposit(t *testing.T, services []*Bank, keys, entries int) {
 	callers.Wait()
 }
 
-// L102: after a failure, a subscription with a start continues at the entry that failed.
+// Law StartTime: after a failure, a subscription with a start continues at the entry that failed.
 func TestSinceResumesAfterAFailure(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		old, start := open(t, db, bank()), time.Now().Add(1500*time.Millisecond).Round(0)

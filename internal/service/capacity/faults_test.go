@@ -32,7 +32,7 @@ var faultScenes = []struct {
 	{"small-errors", scene{fault: receiverFails, lasts: 45 * time.Second, capacity: 250, rate: load50 / 4, processes: 3, quick: true}},
 }
 
-func TestL174CommandsComeFirst(t *testing.T) {
+func TestCommandsComeFirst_BesideABacklog(t *testing.T) {
 	for _, c := range faultScenes {
 		c.capacity = cmp.Or(c.capacity, 1000)
 		c.handler = 5 * ms
@@ -70,7 +70,7 @@ func (sc scene) checkRecovery(t *testing.T) {
 }
 
 // A late letter costs so much more than a prompt one that this backlog may last until the load falls.
-func TestL174CommandsSucceedWhileLettersStayBehind(t *testing.T) {
+func TestCommandsComeFirst_CommandsSucceedWhileLettersStayBehind(t *testing.T) {
 	for name, via := range map[string]carrier{"route": route, "message": message} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

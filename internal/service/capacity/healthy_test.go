@@ -72,7 +72,7 @@ func TestHealthyDeliveriesKeepTheirPace(t *testing.T) {
 	}
 }
 
-// L135.
+// Law BacklogsAreNoSlower.
 func TestABacklogAddsNoHandlers(t *testing.T) {
 	sc := scene{latency: 200 * ms, handler: 20 * ms, concurrency: 8, burst: 4000, callers: 2000}
 	if res := sc.play(t); res.handlers > sc.concurrency {

@@ -75,7 +75,8 @@ func TestWhichSplitBatchesLendTheirTurn(t *testing.T) {
 	}
 }
 
-// L178: the split batch has waited for 20 s when it lends its turn again. A call after that would lack a part of its time.
+// Law BoundedHandlerCalls: the split batch has waited for 20 s when it lends its turn again. A call after that would
+// lack a part of its time.
 func TestASplitBatchWaitsNoLongerThanAQueuedOne(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		b := withOneTurn(t, slowCallAfter, 20*time.Second)
@@ -96,7 +97,7 @@ func TestASplitBatchWaitsNoLongerThanAQueuedOne(t *testing.T) {
 	})
 }
 
-// L178.
+// Law BoundedHandlerCalls.
 func TestTheTimeInTheQueueCountsTowardsTheWaitOfASplitBatch(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		b := withOneTurn(t, slowCallAfter, 20*time.Second)

@@ -122,8 +122,8 @@ func (s *busySink) during(period time.Duration) sinkCounts {
 	return s.counts
 }
 
-// L135: while there is a backlog the handlers are always busy, and there are no more of them than otherwise.
-func TestL135ABacklogKeepsTheHandlersBusy(t *testing.T) {
+// While there is a backlog the handlers are always busy, and there are no more of them than otherwise.
+func TestBacklogsAreNoSlower_HandlersStayBusy(t *testing.T) {
 	t.Parallel()
 	const ms = time.Millisecond
 	tests := map[string]struct {
@@ -153,8 +153,8 @@ func TestL135ABacklogKeepsTheHandlersBusy(t *testing.T) {
 	}
 }
 
-// L135: a handler that needs most of a visit's minute must not lose that time to the wait for a slot.
-func TestL135WaitingForASlotDoesNotTimeOutTheHandler(t *testing.T) {
+// A handler that needs most of a visit's minute must not lose that time to the wait for a slot.
+func TestBacklogsAreNoSlower_WaitingForASlotDoesNotTimeOutTheHandler(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := startBusySink(t, 100*time.Millisecond, 50*time.Second)

@@ -15,8 +15,8 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// L130: the old primary's reply to a commit arrives during a delivery from the new one. The checkpoint that
-// this delivery writes must not be paired with the lost entries.
+// Law NoDeliveryOutlivesItsSender: the old primary's reply to a commit arrives during a delivery from the
+// new one. The checkpoint that this delivery writes must not be paired with the lost entries.
 func TestLostEntriesAreNotHandedOver(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -15,7 +15,8 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// L100: the reply to a commit is late. Meanwhile another process has delivered its entry, and added one.
+// Law DeliveryWithoutARead: the reply to a commit is late. Meanwhile another process has delivered its
+// entry, and added one.
 func TestOldHandedEntriesNeedTheirCheckpoint(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"subscription", envelope.MessagesView} {

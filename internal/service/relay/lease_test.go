@@ -14,7 +14,8 @@ import (
 	"github.com/goferry/goferry/internal/service/relay"
 )
 
-// L112: a command and its reply expire, whether the sweeper or a detour sends them. Their entry is old.
+// Law RetentionRepeatsNoDelivery: a command and its reply expire, whether the sweeper or a detour sends
+// them. Their entry is old.
 func TestLettersExpire(t *testing.T) {
 	t.Parallel()
 	for _, detour := range []bool{false, true} {

@@ -83,8 +83,8 @@ func TestAViewThatHasCaughtUpGetsNoHeartbeat(t *testing.T) {
 	})
 }
 
-// L130: a bucket whose delivery has failed is retried even just after another process has written its checkpoint.
-// The entries that were cached before that write may have been lost in a failover.
+// Law NoDeliveryOutlivesItsSender: a bucket whose delivery has failed is retried even just after another process
+// has written its checkpoint. The entries that were cached before that write may have been lost in a failover.
 func TestRetakingAFailedBucketDropsTheCachedEntries(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := newProcess(t, envelope.TimersView)

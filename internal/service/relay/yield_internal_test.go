@@ -59,7 +59,7 @@ func TestWhenCommandsAreLate(t *testing.T) {
 	}
 }
 
-// L174.
+// Law CommandsComeFirst.
 func TestAGateWidensOnceCommandsArePrompt(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		const callers = 100
@@ -114,7 +114,7 @@ func TestCallsThatHangDoNotCloseAGate(t *testing.T) {
 	})
 }
 
-// L174: the limiters are full, and stay so for longer than the visit lasts.
+// Law CommandsComeFirst: the limiters are full, and stay so for longer than the visit lasts.
 func TestWhichCallsWaitAtAGate(t *testing.T) {
 	commit := func(p *process) { p.commit(1) }
 	commitEarlier := func(p *process) {
@@ -190,7 +190,7 @@ func TestMessagesSendNoHeartbeatsWhileCommandsAreLate(t *testing.T) {
 	})
 }
 
-// L174.
+// Law CommandsComeFirst.
 func TestADetourWaitsAtItsGate(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		c := NewCourier(newStore(t, envelope.MessagesView), Messages(nil))

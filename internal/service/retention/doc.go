@@ -9,9 +9,11 @@
 //   - No entry is trimmed before every view's checkpoint has passed it and the key's state can be read without it.
 //     The last entry of a key stays until the key is removed.
 //   - An entry is trimmed only if it has expired, and so have all entries before it.
-//   - The ID of a message, routed command or timer is forgotten only when its sender can no longer repeat it (L112).
+//   - The ID of a message, routed command or timer is forgotten only when its sender can no longer repeat it
+//     (law RetentionRepeatsNoDelivery).
 //   - Two clocks must agree that something has expired: the process's and the database's. If the database has no
-//     clock, the start time of the previous pass replaces that clock, except in the very first pass (L126).
+//     clock, the start time of the previous pass replaces that clock, except in the very first pass
+//     (law RetentionTrustsNoSingleClock).
 //   - The stored position of a pass never moves past a key whose visit is running or was interrupted.
 //
 // The lease on a pass only avoids repeated work. Concurrent passes are safe.

@@ -214,7 +214,8 @@ func TestRemovalReadsNothingTwice(t *testing.T) {
 	}
 }
 
-// L165: a visit does not read the IDs again before it removes a key, so it must remember each one that it has kept.
+// Law KeptIDsKeepTheirKey: a visit does not read the IDs again before it removes a key, so it must remember each one
+// that it has kept.
 func TestAKeyStaysWhileAnyOfItsIDsMust(t *testing.T) {
 	t.Parallel()
 	const kept = "goferry:later:1" // An unknown kind of ID is never forgotten.

@@ -114,7 +114,8 @@ func TestABriefProgramMakesProgressAtAnyRate(t *testing.T) {
 	}
 }
 
-// L167: the commits would otherwise fill the service's lanes, and its commands would be rejected.
+// Law BoundedCostOfRemoval: the commits would otherwise fill the service's lanes, and its commands
+// would be rejected.
 func TestFewVisitsCommitAtOnce(t *testing.T) {
 	t.Parallel()
 	tests := []struct {

@@ -14,7 +14,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// L112: a frozen process neither schedules nor rejects a command that may have been applied and forgotten.
+// Law RetentionRepeatsNoDelivery: a frozen process neither schedules nor rejects a command that may have
+// been applied and forgotten.
 func TestAnExpiredLetterIsNotStored(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

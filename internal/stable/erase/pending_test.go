@@ -11,7 +11,8 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// L76: a compensation is on its way back, and its message is trimmed after Delete has read the key.
+// Law Compensation: a compensation is on its way back, and its message is trimmed after Delete has
+// read the key.
 func TestCheckDeleteDuringATrim(t *testing.T) {
 	t.Parallel()
 	ctx, k := t.Context(), erase.KeyOf(memengine.New(), "payer", schedule.Stop())

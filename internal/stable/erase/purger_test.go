@@ -85,7 +85,7 @@ func (p purging) exists(name string) bool {
 	return log.Len > 0
 }
 
-// L168.
+// Law SharedScansForMessages.
 func TestConcurrentPurgesShareAScan(t *testing.T) {
 	t.Parallel()
 	runPurging(t, func(p purging) {
@@ -110,7 +110,7 @@ func TestConcurrentPurgesShareAScan(t *testing.T) {
 	})
 }
 
-// L168: the running scan has missed the message.
+// Law SharedScansForMessages: the running scan has missed the message.
 func TestAPurgeDoesNotJoinARunningScan(t *testing.T) {
 	t.Parallel()
 	runPurging(t, func(p purging) {

@@ -38,8 +38,8 @@ func TestReservedSlotsReturn(t *testing.T) {
 	})
 }
 
-// L84: catching up gets two thirds of the slots and suspects a third, even if the others are free.
-func TestL84ClassesGetFixedShares(t *testing.T) {
+// Catching up gets two thirds of the slots and suspects a third, even if the others are free.
+func TestStuckKeys_ClassesGetFixedShares(t *testing.T) {
 	gateTest(t, 6, func(t *testing.T, gate *share.Gate, start func(int, func(context.Context) error)) {
 		for key := range 3 {
 			gate.Suspect(keyOf(key), 0)

@@ -30,9 +30,9 @@ func taking(d time.Duration) func(context.Context) error {
 	}
 }
 
-// L83: calls that hang are replaced up to a bound and end at their deadline, although their callers
+// Calls that hang are replaced up to a bound and end at their deadline, although their callers
 // have none. Their outcome is unknown, so they do not run again.
-func TestL83HangingCalls(t *testing.T) {
+func TestBoundedSharedCalls_HangingCalls(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var calls atomic.Int64
@@ -66,7 +66,7 @@ func TestL83HangingCalls(t *testing.T) {
 	})
 }
 
-// L84: only a key's own timeout sets it apart, not a slow or failed call that it has shared.
+// Law StuckKeys: only a key's own timeout sets it apart, not a slow or failed call that it has shared.
 func TestSuspectsRunAloneUntilTheySucceed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

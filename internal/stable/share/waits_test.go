@@ -27,7 +27,7 @@ func sleeping(config share.Config[time.Duration]) (*share.Group[time.Duration], 
 	return share.New(config), sizes
 }
 
-// L83: a call that its caller makes counts as a worker's does, and ends with its context.
+// Law BoundedSharedCalls: a call that its caller makes counts as a worker's does, and ends with its context.
 func TestInlineCalls(t *testing.T) {
 	t.Parallel()
 	for first, wait := range map[time.Duration]time.Duration{slow / 2: slow / 2, time.Hour: slow} {
@@ -101,7 +101,7 @@ func TestErrorsReachTheirCallers(t *testing.T) {
 	}
 }
 
-// L83: when a slow call has ended, the worker that replaced it is the only one.
+// Law BoundedSharedCalls: when a slow call has ended, the worker that replaced it is the only one.
 func TestReplacedWorkersLeave(t *testing.T) {
 	t.Parallel()
 	for _, inline := range []bool{false, true} {

@@ -29,7 +29,7 @@ func secondPage(t *testing.T, newestFirst bool, rows string) (string, error) {
 	return page, err
 }
 
-func TestL186WithoutNumbers(t *testing.T) {
+func TestPagesOfRows_WithoutNumbers(t *testing.T) {
 	for name, c := range map[string]struct{ rows, newer, older string }{
 		"unchanged":                        {atFirst, "HIJKLMN", "gfedcba"},
 		"expired up to the cursor":         {"HIJKLMN", "HIJKLMN", ""},

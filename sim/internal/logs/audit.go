@@ -8,7 +8,8 @@ import (
 	"github.com/goferry/goferry/sim/internal/explore"
 )
 
-// Audited is L64. No history loses a row, so an audit that finds one wrong has told an untruth.
+// Audited is law AccurateAudits. No history loses a row, so an audit that finds one wrong has told
+// an untruth.
 const Audited explore.Law = "audits tell the truth"
 
 // audit compares the log with the first view of the process.

@@ -13,19 +13,19 @@ import (
 
 // The laws. docs/dev/laws.md has them under the same names, or under the numbers.
 const (
-	Once      explore.Law = "once per identity"  // L44
-	Dense     explore.Law = "dense places"       // L45
-	Forward   explore.Law = "views go forward"   // L46
-	Behind    explore.Law = "behind is listed"   // L47
-	Unskipped explore.Law = "no view is skipped" // L48
-	LeftOut   explore.Law = "shown or left out"  // L51
-	// Truth, L10 and L11: a result is as it is in the store, an entry that is answered projected is
-	// in the views, and a call does not fail after its commit.
+	Once      explore.Law = "once per identity"  // Law UniqueIDs
+	Dense     explore.Law = "dense places"       // Law DenseOffsets
+	Forward   explore.Law = "views go forward"   // Law MonotonicCheckpoints
+	Behind    explore.Law = "behind is listed"   // Law DiscoverableBacklog
+	Unskipped explore.Law = "no view is skipped" // Law EveryViewTracked
+	LeftOut   explore.Law = "shown or left out"  // Law RecordedSkips
+	// Truth (laws CommitDecides and IndividualOutcomes): a result is as it is in the store, an
+	// entry that is answered projected is in the views, and a call does not fail after its commit.
 	Truth explore.Law = "truth"
-	// Cost, L5: a call that nobody disturbs succeeds, with as many operations as it needs.
+	// Cost (law MinimalIO): a call that nobody disturbs succeeds, with as many operations as it needs.
 	Cost explore.Law = "few operations"
-	// Finished, L13: when the faults are over, one sweep completes every view, also after the last
-	// late write.
+	// Finished (law ConcurrentRecovery): when the faults are over, one sweep completes every view,
+	// also after the last late write.
 	Finished explore.Law = "finished"
 )
 
@@ -78,8 +78,8 @@ func (h *history) check() {
 	}
 }
 
-// checkListing holds the store to L63: a view that is behind is listed, unless it lacks only
-// entries that are parked.
+// checkListing holds the store to law ParkingLosesNothing: a view that is behind is listed, unless
+// it lacks only entries that are parked.
 func (h *history) checkListing(m backends.Mark) {
 	left, _ := h.store.Left(always, key, m.View)
 	given := len(left) > 0 && !slices.ContainsFunc(left, func(l backends.Left) bool { return !l.Parked })

@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestL175EveryInterleaving(t *testing.T) {
+func TestRowsAreTheIndex_EveryInterleaving(t *testing.T) {
 	for name, s := range map[string]scenario{
 		"a bad row":                {batches: []string{"ab", "bc"}, badRow: "a", faults: 1},
 		"a bad row and a sweeper":  {batches: []string{"ab", "c", ""}, badRow: "a"},
@@ -28,7 +28,7 @@ func TestL175EveryInterleaving(t *testing.T) {
 }
 
 // The input B is rejected until b has been applied.
-func TestL180TheAnswersOfABatchFitOneOrder(t *testing.T) {
+func TestOneOrder_FitsTheAnswersOfABatch(t *testing.T) {
 	for name, s := range map[string]scenario{
 		"a retry and what depends on it": {batches: []string{"b", "bB"}, faults: 1},
 		"a late write and a sweeper":     {batches: []string{"bB", ""}, faults: 1},
@@ -41,7 +41,7 @@ func TestL180TheAnswersOfABatchFitOneOrder(t *testing.T) {
 }
 
 // One process submits the batch. In its order, it leads to the state of the scenario.
-func TestL197ABatchKeepsItsOrder(t *testing.T) {
+func TestOrderAfterALostReply_InEveryHistory(t *testing.T) {
 	through := outbox.Config{WriteThrough: true}
 
 	for name, s := range map[string]scenario{
@@ -57,7 +57,7 @@ func TestL197ABatchKeepsItsOrder(t *testing.T) {
 	}
 }
 
-func TestL97EveryInterleavingWithACache(t *testing.T) {
+func TestGuessesAreChecked_EveryInterleavingWithACache(t *testing.T) {
 	if testing.Short() {
 		t.Skip("makes 20,000 runs")
 	}

@@ -8,7 +8,8 @@ import (
 	"github.com/goferry/goferry/sim/internal/reach"
 )
 
-// This file checks that the retry after a lost reply applies no input after a later one of its batch (L197).
+// This file checks that the retry after a lost reply applies no input after a later one of its batch
+// (law OrderAfterALostReply).
 
 // landed is the proof of the user's pipeline, for paired records.
 func (h *history[S, I, Row]) landed(_ kit.Do, read, next, now paired) []string {

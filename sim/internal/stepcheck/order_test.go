@@ -19,7 +19,7 @@ import (
 
 // Without the proof, only a rejection between two changes is reordered. A hundred histories miss that for a third of the seeds,
 // so this test plays more. It is not parallel, because that takes a flag.
-func TestL197ARetryThatReordersItsBatchIsReported(t *testing.T) {
+func TestOrderAfterALostReply_ARetryThatReordersItsBatchIsReported(t *testing.T) {
 	checks := flag.Lookup("rapid.checks").Value
 	before := checks.String()
 	assert.Must(t, checks.Set("2000"))

@@ -66,7 +66,8 @@ func TestFences(t *testing.T) {
 	}
 }
 
-// TestEveryWriteAdvancesTheVersion is law L32; L28 is that a commit leaves a watermark alone.
+// TestEveryWriteAdvancesTheVersion checks law UniqueFences. Law ReliableMarker says that a commit
+// leaves a watermark alone.
 func TestEveryWriteAdvancesTheVersion(t *testing.T) {
 	t.Parallel()
 	for _, marker := range []store.Marker{store.Flag, store.Watermark} {

@@ -114,7 +114,7 @@ func TestCommitsFollowOneAnother(t *testing.T) {
 	})
 }
 
-// L40: of two batches that follow the same commit one is applied.
+// Law OneSuccessor: of two batches that follow the same commit one is applied.
 func TestOfTwoCommittersOneWins(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {

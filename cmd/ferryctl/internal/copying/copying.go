@@ -5,7 +5,7 @@
 //
 // # Consistency
 //
-// The target never considers a view more up to date than the source does (L66).
+// The target never considers a view more up to date than the source does (law FaithfulCopies).
 //
 // # Memory
 //

@@ -99,7 +99,7 @@ func (w *target) record(key string, err error) error {
 	held, readErr := w.Read(w.t.Context(), key)
 	view, viewErr := w.View(w.t.Context(), key)
 	if readErr != nil || viewErr != nil || held.Fence != 0 && !held.Behind && string(view) != string(held.Body) {
-		w.t.Errorf("L66 broken: %s is %q and its view %q, and it is not pending (%v, %v)", key, held.Body, view, readErr, viewErr)
+		w.t.Errorf("law FaithfulCopies broken: %s is %q and its view %q, and it is not pending (%v, %v)", key, held.Body, view, readErr, viewErr)
 	}
 	return err
 }
@@ -142,7 +142,7 @@ func (w *target) log(key string, err error) error {
 			return l.Pos < m.Shown && !slices.ContainsFunc(left, func(have backends.Left) bool { return have.Pos == l.Pos })
 		})
 		if m.Shown > source.Marks[0].Shown || hidden || !m.Behind && m.Shown < held.Len {
-			w.t.Errorf("L66 broken: %s has the mark %+v, and leaves out %v of %v", key, m, left, missing)
+			w.t.Errorf("law FaithfulCopies broken: %s has the mark %+v, and leaves out %v of %v", key, m, left, missing)
 		}
 	}
 	return err
@@ -217,7 +217,7 @@ func held(t *testing.T, e kind) string {
 
 // A copy is interrupted at each of its writes, and then goes on; and so is the next one, after the
 // source was written to.
-func TestL66ACopyHoldsWhatTheSourceHeld(t *testing.T) {
+func TestFaithfulCopies_ACopyHoldsWhatTheSourceHeld(t *testing.T) {
 	t.Parallel()
 	source := newKind(t)
 	if err := source.Register(t.Context(), "view"); err != nil {
@@ -271,7 +271,7 @@ func interrupted(t *testing.T, source kind, targets []kind) []kind {
 			t.Fatalf("after %d writes: got %v, %v, want a whole copy", writes, differs, err)
 		}
 		if got := held(t, to); got != want {
-			t.Fatalf("L66 broken: after %d writes the copy has\n%s, want\n%s", writes, got, want)
+			t.Fatalf("law FaithfulCopies broken: after %d writes the copy has\n%s, want\n%s", writes, got, want)
 		}
 		if err == nil && writes > 5 {
 			return targets

@@ -110,7 +110,7 @@ func TestACopyRemovesOnlyTheRowsThatAreGone(t *testing.T) {
 	}
 }
 
-func TestL66ARecordIsPendingWhileItsRowsAreReordered(t *testing.T) {
+func TestFaithfulCopies_ARecordIsPendingWhileItsRowsAreReordered(t *testing.T) {
 	t.Parallel()
 	source := withRows(t, "1 b c a")
 

@@ -36,7 +36,7 @@ func wantBalance(t *testing.T, wallets *Wallets, key string, want int64) {
 	}
 }
 
-// L77.
+// Law SafeVersions.
 func testTrim(t *testing.T, db goferry.DB) {
 	d := named("trim", decide)
 	d.Messages = nil
@@ -53,7 +53,7 @@ func testTrim(t *testing.T, db goferry.DB) {
 	wantBalance(t, older, "alice", 3)
 }
 
-// L76.
+// Law Compensation.
 func testStuckTransfer(t *testing.T, db goferry.DB) {
 	wallets := openWallets(t, db, named("stuck", func(w Wallet, c Command) ([]Posted, error) {
 		if c == (Deposit{2}) {
@@ -74,7 +74,8 @@ func testStuckTransfer(t *testing.T, db goferry.DB) {
 	wantBalance(t, wallets, "bob", 0)
 }
 
-// L78: the database returns the deepest value that is accepted, and stores nothing of a deeper one.
+// Law ReadableData: the database returns the deepest value that is accepted, and stores nothing of
+// a deeper one.
 func testDeepValues(t *testing.T, db goferry.DB) {
 	type raw = json.RawMessage
 	nested := func(depth int) raw { return raw(strings.Repeat("[", depth) + strings.Repeat("]", depth)) }

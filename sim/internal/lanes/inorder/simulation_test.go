@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { harness.Main(m, 10_000) }
 
-func TestL191NoInputOvertakesAFailedOne(t *testing.T) {
+func TestNoOvertaking_OfAFailedInput(t *testing.T) {
 	t.Parallel()
 	made, seen := 0, explore.Coverage{}
 

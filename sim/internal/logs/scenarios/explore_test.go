@@ -70,8 +70,9 @@ func instances() []logs.Scenario {
 }
 
 // TestExplore explores every instance. With -short each exploration is stopped early: that is for
-// those who break the code on purpose and want to know soon whether it is noticed. L44, L45, L46,
-// L47, L48, L51 and L64.
+// those who break the code on purpose and want to know soon whether it is noticed (laws UniqueIDs,
+// DenseOffsets, MonotonicCheckpoints, DiscoverableBacklog, EveryViewTracked, RecordedSkips and
+// AccurateAudits).
 func TestExplore(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex

@@ -11,7 +11,8 @@ import (
 )
 
 // TestLogSimulation makes random histories of several writers and sweepers, some of which know only
-// the late view, and of processes that trim the log, L52, or audit it, L64.
+// the late view, and of processes that trim the log (law SafeTrimming) or audit it
+// (law AccurateAudits).
 func TestLogSimulation(t *testing.T) {
 	t.Parallel()
 	made, seen := 0, explore.Coverage{}
