@@ -8,7 +8,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/explore"
 )
 
-// Audited is law AccurateAudits. No history loses a row, so an audit that finds one wrong has told
+// Audited checks law AccurateAudits. No history loses a row, so an audit that finds one wrong has told
 // an untruth.
 const Audited explore.Law = "audits tell the truth"
 

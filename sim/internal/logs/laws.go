@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/store"
 )
 
-// The laws. docs/dev/laws.md has them under the same names, or under the numbers.
+// The laws. Their comments give their names in docs/dev/laws.md.
 const (
 	Once      explore.Law = "once per identity"  // Law UniqueIDs
 	Dense     explore.Law = "dense places"       // Law DenseOffsets

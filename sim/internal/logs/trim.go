@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/explore"
 )
 
-// Kept is law SafeTrimming: what a view lacks is not trimmed.
+// Kept checks law SafeTrimming: what a view lacks is not trimmed.
 const Kept explore.Law = "kept until shown"
 
 // trim trims the log as far as its views allow.
