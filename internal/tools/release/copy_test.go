@@ -47,7 +47,8 @@ func (g copyGuide) follow(t *testing.T, env []string, install, example string) {
 	}
 
 	// Other stages run the same tests in full. Here they show that a copy lacks no file.
-	const quickly = `export GOFLAGS="$GOFLAGS -short -vet=off" RAPID_CHECKS=5`
+	// -short leaves a fifth of the histories, and a kit fails if none of them accepts an input.
+	const quickly = `export GOFLAGS="$GOFLAGS -short -vet=off" RAPID_CHECKS=50`
 
 	shell := exec.Command("bash", "-euc", quickly+"\n"+command+" || exit\n"+g.steps+install+"\ngo test ./...")
 	shell.Dir = t.TempDir()
