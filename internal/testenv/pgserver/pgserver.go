@@ -161,7 +161,7 @@ func (s *Server) data() string { return filepath.Join(s.dir, "data") }
 // Run starts the server again after a Kill, and returns when it accepts connections.
 func (s *Server) Run() error {
 	for deadline := time.Now().Add(time.Minute); ; {
-		err := s.start(deadline)
+		err := s.start()
 		if err == nil || time.Now().After(deadline) || !killedJustNow(err) {
 			return err
 		}
@@ -175,7 +175,10 @@ func killedJustNow(err error) bool {
 	return strings.Contains(said, "pre-existing shared memory block") || strings.Contains(said, `"postmaster.pid" already exists`)
 }
 
-func (s *Server) start(deadline time.Time) error {
+// start makes one attempt. It has its own deadline, so that the last attempt of Run also has the
+// time to log why it fails.
+func (s *Server) start() error {
+	deadline := time.Now().Add(time.Minute)
 	log, err := os.Create(filepath.Join(s.dir, "log"))
 	if err != nil {
 		return err
@@ -185,23 +188,18 @@ func (s *Server) start(deadline time.Time) error {
 	if program == nil {
 		program = []string{"postgres", "-D", s.data()}
 	}
-	process, exited := s.command(program[0], program[1:]...), make(chan struct{})
+	process := s.command(program[0], program[1:]...)
 	process.Stdout, process.Stderr = log, log
-	if err := process.Start(); err != nil {
+	if err := s.launch(process); err != nil {
 		return err
 	}
-	s.process, s.exited = process, exited
-	go func() {
-		process.Wait()
-		close(exited)
-	}()
 	for {
 		unready := s.run("pg_isready", "-q", "-h", s.dir)
 		if unready == nil {
 			return nil
 		}
 		select {
-		case <-exited:
+		case <-s.exited:
 		default:
 			if time.Now().Before(deadline) {
 				continue
@@ -213,14 +211,47 @@ func (s *Server) start(deadline time.Time) error {
 	}
 }
 
+// launch starts the main process of the server.
+func (s *Server) launch(process *exec.Cmd) error {
+	if err := process.Start(); err != nil {
+		return err
+	}
+
+	exited := make(chan struct{})
+	s.process, s.exited = process, exited
+	go func() {
+		process.Wait()
+		close(exited)
+	}()
+
+	return nil
+}
+
 // Kill kills all processes of the server, as a crash would.
 func (s *Server) Kill() {
+	// A stopped server forks no child that the list would miss. Such a child could wait forever for
+	// a lock of a killed one, and no new server starts while it holds the shared memory.
+	s.freeze()
+
 	pid := s.process.Process.Pid
 	children, _ := exec.Command("ps", "-o", "pid=", "--ppid", strconv.Itoa(pid)).Output()
 	s.end(syscall.SIGKILL)
 	for field := range strings.FieldsSeq(string(children)) {
 		if child, err := strconv.Atoi(field); err == nil {
 			syscall.Kill(child, syscall.SIGKILL)
+		}
+	}
+}
+
+// freeze returns when the main process has stopped or ended. Sending the signal is not enough,
+// because a fork that has begun still completes.
+func (s *Server) freeze() {
+	process := s.process.Process
+
+	for process.Signal(syscall.SIGSTOP) == nil {
+		state, err := exec.Command("ps", "-o", "state=", "-p", strconv.Itoa(process.Pid)).Output()
+		if err != nil || bytes.ContainsAny(state, "Tt") { // A traced process shows t.
+			return
 		}
 	}
 }
