@@ -1,6 +1,7 @@
 package ferry_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -39,4 +40,26 @@ func TestCommitDecides_WhatACallHasToldIsTheAnswer(t *testing.T) {
 			p.land("a")
 		})
 	}
+}
+
+func TestGracefulClose_ACallStillOutAnswersWithWhatItHasTold(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		p := open(t, ferry.Config{CancelGrace: time.Second, BatchTimeout: -1})
+		committed, silent := p.submit("a1"), p.submit("b1")
+
+		callProgress := p.trip("a").ctx.Value(callctx.CallProgressKey{}).(callctx.CallProgress)
+		callProgress.Tell(func(input string) (string, bool) { return "told " + input, true })
+
+		wait, cancel := p.closing()
+		cancel()
+		committed.wantPending(t)
+
+		pass(time.Second)
+		assert.ErrorIs(t, wait(), context.Canceled)
+		assert.NoError(t, committed.err())
+		assert.Equal(t, committed.out(), "told a1")
+		silent.wantUnknown(t, ferry.ErrStillOut)
+
+		p.land("a", "b")
+	})
 }
