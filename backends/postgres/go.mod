@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270103135730-095add19bdc6
+	github.com/goferry/goferry v0.0.0-20270104024323-5fdce780102d
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270103135730-095add19bdc6
+	github.com/goferry/goferry v0.0.0-20270104024323-5fdce780102d
 	modernc.org/sqlite v1.62.0
 )
 

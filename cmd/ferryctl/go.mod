@@ -3,9 +3,9 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270103135730-095add19bdc6
+	github.com/goferry/goferry v0.0.0-20270104024323-5fdce780102d
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270103053609-2a8d8ff8b94d
-	github.com/goferry/goferry/backends/postgres v0.0.0-20270103135730-095add19bdc6
+	github.com/goferry/goferry/backends/postgres v0.0.0-20270104024323-5fdce780102d
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20270103135730-095add19bdc6
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
