@@ -24,6 +24,7 @@ var releases = []string{
 	"655cd33ec0370924810290ddb94fce01af9ae742",
 	"94c99d169efd6f295b4a10fd2b37e8f5964c4498",
 	"84e683668c92a5a0cfb90767980a9c023afa36f9",
+	"b46fbf9f9ab069306d8117201e8d9e1e3404895f",
 }
 
 // redefined has the directories whose examples in 0.1 use a name that 0.2 defines differently. No code can satisfy
