@@ -78,6 +78,15 @@ func (s tableShape) isHashed() bool { return strings.HasPrefix(s.partitionBy, "H
 // sharesIDs reports whether two keys can have the same ID.
 func (s tableShape) sharesIDs() bool { return strings.Contains(s.unique, "key") }
 
+// catalogPages is how many pages a scan may read once, whatever the size of the table. PostgreSQL 18 looks the collation
+// POSIX up in pg_collation when a session first compares with it, and counts those pages for the scan that does so.
+func (s tableShape) catalogPages() float64 {
+	if strings.Contains(s.names, "POSIX") {
+		return 3
+	}
+	return 0
+}
+
 func (s tableShape) name(n int) string {
 	if s.names == "uuid" {
 		return numberedUUID(n)
@@ -175,7 +184,8 @@ func (p plannedTable) check(phase string, last int) {
 func (p plannedTable) isCheap(executed plan) bool {
 	var probes float64
 	for _, scan := range executed.scansOf("planned") {
-		if scan.Rows+scan.Removed > 1 || scan.Hit+scan.Read > 6*scan.Loops {
+		maxPages := 6*scan.Loops + p.shape.catalogPages()
+		if scan.Rows+scan.Removed > 1 || scan.Hit+scan.Read > maxPages {
 			return false
 		}
 		probes += scan.Loops
