@@ -309,43 +309,38 @@ func TestGathering_CloseAndFlushDoNotWaitForALaneWithoutInputs(t *testing.T) {
 	})
 }
 
-// An input that finds the queue full ends all waits. If that removed its own lane, the input would be queued in a lane that
-// the ferry no longer knows, and a second lane of its key could run a batch at the same time.
+// An input that finds the queue full ends all waits. If that removed its own lane, the next new key would reuse that lane, and
+// get the input.
 func TestGathering_ALaneStaysUnderAnArrivingInput(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := openVacant(t, ferry.Config{MaxQueuedWeight: 100, Overflow: ferry.Wait})
-		p.submit("b1", "b2*60", "a8*60", "a9")
+		p.submit("b1", "b2*60", "a8*60", "c1")
 		p.wantStats(2, 1, 1)
 
 		p.land("b")
-		p.submit("a10")
-		p.wantOut("a8*60 a9", "b2*60")
+		p.submit("a9")
+		p.wantOut("a8*60", "b2*60", "c1")
 		p.landAll()
 	})
 }
 
 func TestGathering_KeylessFerriesIgnoreIt(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		largest := 0
-		cfg := ferry.Config{GatherBelow: time.Hour, MaxInFlight: 1}
-		lanes := ferry.Keyless(cfg, func(_ context.Context, inputs []int) ([]int, error) {
-			largest = max(largest, len(inputs))
-			time.Sleep(slowCall)
-			return inputs, nil
+		lanes := ferry.Keyless(ferry.Config{GatherBelow: time.Hour}, func(_ context.Context, calls []int) ([]int, error) {
+			time.Sleep(time.Duration(calls[0]) * slowCall)
+			return calls, nil
 		})
+		defer lanes.Close(t.Context())
 
-		for range 2 {
-			go func() {
-				for assert.Err(lanes.Submit(t.Context(), 0)) == nil {
-					time.Sleep(time.Microsecond)
-				}
-			}()
-			pass(slowCall / 2)
+		go lanes.Submit(t.Context(), 20) // This long call keeps the lane from being removed.
+		synctest.Wait()
+
+		start := time.Now()
+		for range 9 {
+			lanes.SubmitAll(t.Context(), []int{1, 1})
 		}
-		pass(20 * slowCall)
+		assert.Value(lanes.Submit(t.Context(), 1))
 
-		assert.NoError(t, lanes.Close(t.Context()))
-		pass(time.Microsecond)
-		assert.Equal(t, largest, 1)
+		assert.Equal(t, time.Since(start), 10*slowCall)
 	})
 }
