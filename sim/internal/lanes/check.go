@@ -13,15 +13,17 @@ import (
 	"github.com/goferry/goferry/sim/internal/store"
 )
 
-// refuses returns why an arrival at l must be refused, nil if it must not. A ferry that lets
+// refuses returns why the arrival of c must be refused, nil if it must not. A ferry that lets
 // callers wait refuses only when it closes.
-func (p *process) refuses(l *lane) error {
-	cfg := p.w.s.Config
+func (p *process) refuses(c *caller) error {
+	cfg, l := p.w.s.Config, c.lane
 	left := cfg.MaxQueued - p.queued()
 	switch {
 	case p.closing:
 		return ferry.ErrClosed
 	case cfg.Overflow == ferry.Reject && (len(l.queue) >= cfg.MaxQueuedPerKey || left <= kept(cfg) && len(l.queue) >= left):
+		return ferry.ErrOverloaded
+	case cfg.Overflow == ferry.Reject && c.Weight > cfg.MaxQueuedWeight-p.queuedWeight():
 		return ferry.ErrOverloaded
 	}
 	return nil
@@ -56,6 +58,7 @@ func (w *world) look() {
 		l := t.p.lane(t.key)
 		l.trip, l.since = nil, t.end
 		l.shrunk = l.shrunk || len(t.inputs) > 1 && (t.end.Sub(t.start) >= w.s.Config.BatchTimeout || errors.Is(t.err, context.DeadlineExceeded))
+		l.expectCallers(t)
 		w.coverage[coverageOfEnd[t.defect]]++
 	}
 	for _, c := range w.callers {
@@ -82,18 +85,65 @@ func (w *world) look() {
 func (p *process) noteDue() {
 	for _, l := range p.lanes {
 		if len(l.queue) == 0 {
-			l.due = 0
-		} else if reason := l.ready(); l.trip == nil && l.due == 0 && reason != "" {
-			l.due, l.joined, l.single = p.w.steps, p.turns, len(l.queue) == 1
-			if p.w.s.Config.Linger > 0 && p.w.exact() {
-				p.w.coverage["linger ended by "+reason]++
-			}
+			l.resetWait()
+		}
+		if l.trip != nil {
+			continue
+		}
+
+		l.noteLinger()
+		l.noteGather()
+		if l.lingered && l.due == 0 {
+			l.noteReady()
 		}
 	}
 }
 
-// ready returns why l should wait no longer for more inputs, empty if it should.
-func (l *lane) ready() string {
+// resetWait is called when the inputs that l has waited with are gone.
+func (l *lane) resetWait() {
+	l.lingered = false
+	l.free = 0
+	l.due = 0
+}
+
+// noteLinger notes whether the linger of l has ended.
+func (l *lane) noteLinger() {
+	if l.lingered || len(l.queue) == 0 {
+		return
+	}
+
+	w := l.p.w
+	linger := w.s.Config.Linger
+	reason := l.cutShort()
+	if reason == "" && (time.Since(l.since) >= linger || l.since.Sub(l.queue[0].since) >= linger) {
+		reason = "time"
+	}
+
+	l.lingered = reason != ""
+	if l.lingered && linger > 0 && w.exact() {
+		w.coverage["linger ended by "+reason]++
+	}
+}
+
+// noteReady notes whether l, whose linger is over, may be sent, and whether it must.
+func (l *lane) noteReady() {
+	step, now := l.p.w.steps, time.Now()
+	l.joined = l.p.turns
+	l.single = len(l.queue) == 1
+
+	if l.free == 0 && !l.gather.mustWait(now) {
+		l.free = step
+	}
+
+	// An input that waits for room is not in a batch yet, so a bound does not keep it from gathering later.
+	hasBatch := l.p.w.exact() || l.p.closing || l.queue[0].accepted
+	if hasBatch && l.cutShort() != "" || !l.gather.mayWait(now) {
+		l.due = step
+	}
+}
+
+// cutShort returns why l should wait no longer for more inputs, whatever the time, or nothing.
+func (l *lane) cutShort() string {
 	cfg := l.p.w.s.Config
 	switch {
 	case l.p.closing:
@@ -102,12 +152,23 @@ func (l *lane) ready() string {
 		return "a full batch"
 	case len(l.queue) >= cfg.MaxQueuedPerKey:
 		return "the key's bound"
-	case l.p.queued() >= cfg.MaxQueued-kept(cfg):
+	case l.p.reachesSharedBound():
 		return "the shared bound"
-	case time.Since(l.since) >= cfg.Linger, l.since.Sub(l.queue[0].since) >= cfg.Linger:
-		return "time"
 	}
 	return ""
+}
+
+// reachesSharedBound reports whether MaxQueued or MaxQueuedWeight is reached. Inputs that wait for room
+// within the bound of their key do not count.
+func (p *process) reachesSharedBound() bool {
+	cfg := p.w.s.Config
+	inputs, weight := 0, 0
+	for _, l := range p.lanes {
+		admitted := l.queue[:min(len(l.queue), cfg.MaxQueuedPerKey)]
+		inputs += len(admitted)
+		weight += weightOf(admitted)
+	}
+	return inputs >= cfg.MaxQueued-kept(cfg) || weight >= cfg.MaxQueuedWeight || p.refusedIn == p.w.steps
 }
 
 // checkCall checks a call that began.
@@ -137,12 +198,14 @@ func (w *world) checkCall(t *trip) {
 		return
 	}
 	if w.exact() {
+		w.checkGathered(l, t)
 		w.checkTurn(l, n)
 	}
 	if n > 1 {
 		w.coverage["batch of more than one"]++
 	}
-	l.queue, l.trip, l.due = slices.Delete(l.queue, 0, n), t, 0
+	l.queue, l.trip = slices.Delete(l.queue, 0, n), t
+	l.resetWait()
 	t.step = w.steps
 }
 
@@ -151,11 +214,14 @@ func (w *world) checkTurn(l *lane, n int) {
 	if want := min(len(l.queue), w.s.Config.MaxBatch); n < want && !l.shrunk {
 		w.broke(Whole, "%s: a call of %s carries %d inputs, and %d could go", l.p.name, l.key, n, want)
 	}
-	if l.due == 0 {
+	if l.free == 0 {
 		w.broke(Lingers, "%s: a call of %s before its linger has ended", l.p.name, l.key)
 		return
 	}
-	if next := l.p.next(); l != next && (w.turnsAreKnown() || l.due != next.due && !l.single) {
+	if l.due == 0 {
+		l.due = w.steps // It was allowed to gather, and has not.
+	}
+	if next := l.p.next(); l != next && (w.turnsAreKnown() || l.free > next.due && !l.single) {
 		w.broke(Turns, "%s: a call of %s, ready since step %d, and it was the turn of %s, ready since step %d", l.p.name, l.key, l.due, next.key, next.due)
 	}
 	l.p.turns++
@@ -163,8 +229,11 @@ func (w *world) checkTurn(l *lane, n int) {
 }
 
 // turnsAreKnown reports whether it can be told from outside whose turn it is. Not if several lanes
-// become ready at once, at the end of a linger, nor if calls after a pause take turns as well.
-func (w *world) turnsAreKnown() bool { return w.s.Config.Linger == 0 && w.s.Pause == 0 }
+// become ready at once, at the end of a linger, nor if lanes may gather, nor if calls after a pause
+// take turns as well.
+func (w *world) turnsAreKnown() bool {
+	return w.s.Config.Linger == 0 && w.s.Config.GatherBelow <= 0 && w.s.Pause == 0
+}
 
 // next returns the lane whose turn it is: the first, or one that passes others. It returns the
 // first if turns are not known.
@@ -396,6 +465,8 @@ func (w *world) checkBooks(p *process) {
 	}
 	if s.Waiting > 0 {
 		w.coverage["waited for room"]++
+	} else {
+		p.noteAccepted()
 	}
 	if s.Pausing > 0 {
 		w.coverage["paused"]++
@@ -405,10 +476,19 @@ func (w *world) checkBooks(p *process) {
 	}
 }
 
+// noteAccepted is called when no input of p waits for room.
+func (p *process) noteAccepted() {
+	for _, l := range p.lanes {
+		for _, c := range l.queue {
+			c.accepted = true
+		}
+	}
+}
+
 // isFull reports whether a bound is reached.
 func (p *process) isFull(queued int) bool {
 	cfg := p.w.s.Config
-	return queued >= cfg.MaxQueued-kept(cfg) ||
+	return queued >= cfg.MaxQueued-kept(cfg) || p.queuedWeight() > cfg.MaxQueuedWeight ||
 		slices.ContainsFunc(p.lanes, func(l *lane) bool { return len(l.queue) > cfg.MaxQueuedPerKey })
 }
 

@@ -19,3 +19,26 @@ func Situations(processes ...string) []string {
 	}
 	return all
 }
+
+// GatherSituations returns what an exploration of lanes that gather should have seen: each way into
+// a wait and out of it, with inputs and without, and each reason not to wait.
+func GatherSituations() []string {
+	return []string{
+		"gathering after a call", "gathering after vacancy",
+		"gathering ended by the callers", "gathering ended by time", "gathering ended by a full batch",
+		"gathering ended by the key's bound", "gathering ended by the shared bound", "gathering ended by close",
+
+		"vacancy after a call", "vacancy after gathering", "vacancy after gathering beside a linger",
+		"vacancy ended by the callers", "vacancy ended by time", "vacancy ended by the shared bound", "vacancy ended by close",
+		"no room for an input of a vacant lane",
+
+		"gathering beside a linger after a call", "gathering beside a linger after vacancy",
+		"gathering after gathering beside a linger",
+		"gathering beside a linger ended by the callers", "gathering beside a linger ended by time",
+		"gathering beside a linger ended by close",
+
+		"no gathering after a failed call", "no gathering after a short call",
+		"no gathering after a call of GatherBelow", "no gathering after a call of a quarter of BatchTimeout",
+		"no gathering for a caller who has left", "no gathering for callers who stay away",
+	}
+}

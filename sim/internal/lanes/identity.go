@@ -30,7 +30,7 @@ func (w *world) Identity() uint64 {
 	for _, p := range w.processes {
 		d.Add(uint64(p.observed))
 	}
-	for _, n := range []int{w.left.Faults, w.left.Cancels, w.left.Ticks, w.left.Closes} {
+	for _, n := range []int{w.left.Faults, w.left.Cancels, w.left.Ticks, w.left.Moments, w.left.Closes} {
 		d.Add(uint64(n))
 	}
 	if w.s.Limits.Preemptions != explore.Unbounded && w.last != nil {

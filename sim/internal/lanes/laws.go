@@ -26,7 +26,8 @@ const (
 	// Turns: lanes are served in the order in which they became ready, but for those with a single
 	// input, which may pass others in every second turn.
 	Turns explore.Law = "turns"
-	// Lingers: a batch waits for more until its linger ends, by time or by a bound.
+	// Lingers: a batch waits for more until its linger ends, by time or by a bound. It also waits
+	// for the callers of the last call, if they keep coming back and the lane may gather.
 	Lingers explore.Law = "lingers"
 )
 
@@ -49,16 +50,18 @@ const (
 	Once explore.Law = "once"
 	// Grows: log and view only grow.
 	Grows explore.Law = "grows"
-	// Prompt: no input waits while there is a free slot and room for it.
+	// Prompt: no input waits while there is a free slot and room for it, unless its lane lingers,
+	// or gathers as [ferry.Config] allows.
 	Prompt explore.Law = "prompt"
 	// Books: the ferry's own count of lanes, inputs and calls is right. So whatever ended has given
-	// back its place, its room and its slot, and an idle ferry has nothing.
+	// back its place, its room and its slot, and an idle ferry has nothing. A lane that waits for its
+	// callers without any input does not count.
 	Books explore.Law = "books"
 	// OwnTime: the context of a call ends at its timeout and when Close gives up, not with a
 	// caller.
 	OwnTime explore.Law = "own time"
 	// Closes: Close returns as soon as everything is answered or CancelGrace has passed since its
-	// context ended, and not before.
+	// context ended, and not before. So it does not wait for a lane without inputs.
 	Closes explore.Law = "closes"
 	// Ends: every history ends.
 	Ends explore.Law = "ends"

@@ -297,7 +297,7 @@ func TestRefusals(t *testing.T) {
 		s := newStage(Scenario{Config: config})
 		s.arrive(test.queued)
 		s.p().closing = test.closing
-		if got := s.p().refuses(s.p().lane(test.key)); !errors.Is(got, test.want) {
+		if got := s.p().refuses(&caller{lane: s.p().lane(test.key)}); !errors.Is(got, test.want) {
 			t.Errorf("%s: got %v, want %v", test.name, got, test.want)
 		}
 	}

@@ -20,10 +20,12 @@ const (
 	tick
 	shut
 	giveUp
+	moment
 )
 
 // String says what would happen, such as "p commit k", "p commit k refused", "p's caller k a
-// arrives", "p's caller k a leaves", "time passes", "p closes" or "p's Close gives up".
+// arrives", "p's caller k a leaves", "time passes", "a moment passes", "p closes" or "p's Close
+// gives up".
 func (o option) String() string {
 	switch o.kind {
 	case arrive:
@@ -32,6 +34,8 @@ func (o option) String() string {
 		return o.caller.String() + " leaves"
 	case tick:
 		return "time passes"
+	case moment:
+		return "a moment passes"
 	case shut:
 		return o.process.name + " closes"
 	case giveUp:
@@ -70,6 +74,9 @@ func (w *world) Offer() int {
 	}
 	if w.left.Ticks > 0 {
 		w.add(option{kind: tick})
+	}
+	if w.left.Moments > 0 {
+		w.add(option{kind: moment})
 	}
 	w.offerTrouble()
 	return len(w.options)

@@ -16,6 +16,8 @@ import (
 type Caller struct {
 	Process, Key string
 	ID           store.ID
+	// Weight counts towards Config.MaxQueuedWeight, which it must not exceed.
+	Weight int
 }
 
 // Callers makes one caller of each text, such as "p k a": process, key, and the letter of the
@@ -81,6 +83,9 @@ type Limits struct {
 	Cancels int
 	// Ticks is how often time may pass, by Scenario.Tick each.
 	Ticks int
+	// Moments is how often a twelfth of Scenario.Tick may pass. A lane that gathers after a call of
+	// one tick waits for longer than one moment, and for less than two.
+	Moments int
 	// Closes is how many processes may be closed in the middle. Each Close may give up.
 	Closes int
 	// Preemptions is how many times a process with an operation on offer may have to wait for
@@ -94,9 +99,10 @@ type Scenario struct {
 	// LogOnly is for records without a view, which are committed and not projected.
 	LogOnly bool
 	Store   store.Rules
-	// Config is that of the ferry of each process. Inputs weigh nothing.
+	// Config is that of the ferry of each process. The laws do not know MaxWeight.
 	Config  ferry.Config
 	Callers []Caller
+	WarmUp  WarmUp
 	// Retries is how often the schedule lets a call try again, and Pause how long it waits before
 	// that.
 	Retries int
@@ -118,12 +124,16 @@ func (s Scenario) withDefaults() Scenario {
 	c.MaxBatch = bound(c.MaxBatch, 256)
 	c.MaxQueued = bound(c.MaxQueued, 16384)
 	c.MaxQueuedPerKey = bound(c.MaxQueuedPerKey, max(c.MaxQueued/4, 1))
+	c.MaxQueuedWeight = bound(c.MaxQueuedWeight, -1)
 	c.MaxInFlight = bound(c.MaxInFlight, 64)
 	c.BatchTimeout = cmp.Or(c.BatchTimeout, 30*time.Second)
 	c.CancelGrace = cmp.Or(c.CancelGrace, time.Second)
 	s.Tick = cmp.Or(s.Tick, 10*time.Millisecond)
 	return s
 }
+
+// moment is how much time passes in one of Limits.Moments.
+func (s Scenario) moment() time.Duration { return s.Tick / 12 }
 
 func bound(n, byDefault int) int {
 	if n = cmp.Or(n, byDefault); n < 0 {
