@@ -31,6 +31,11 @@ func advise(attempt time.Duration, processes int) settings {
 	if processes > 1 {
 		s.lanes.Linger = oneEach
 		s.retry = schedule.Spaced(attempt).JitteredBetween(0, 1).And(schedule.Recurs(30))
+	} else {
+		s.lanes.GatherBelow = gatherBelowFor(attempt)
 	}
 	return s
 }
+
+// gatherBelowFor returns a bound that hardly any attempt reaches, although their durations vary.
+func gatherBelowFor(attempt time.Duration) time.Duration { return 3 * attempt }

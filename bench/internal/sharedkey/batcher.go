@@ -25,6 +25,32 @@ func commitAtOnce(c *client, ctx context.Context, ids []string) ([]int, error) {
 	return rows, err
 }
 
+// commitGuess makes one request, and reads only if that conflicts.
+func commitGuess(c *client, ctx context.Context, ids []string) ([]int, error) {
+	next, rows := c.lastWritten.withAll(ids)
+
+	_, err := c.write(ctx, key, c.lastWritten, next)
+	if failure.IsConflict(err) {
+		return commitAtOnce(c, ctx, ids)
+	}
+	return rows, err
+}
+
+// commitAndProject makes the three requests of a WholeRecord.
+func commitAndProject(c *client, ctx context.Context, ids []string) ([]int, error) {
+	read, err := c.readFor(ctx, key, ids)
+	if err != nil {
+		return nil, err
+	}
+
+	next, rows := read.withAll(ids)
+	stored, err := c.writePending(ctx, key, read, next)
+	if err != nil {
+		return nil, err
+	}
+	return rows, c.project(ctx, key, stored)
+}
+
 // commitAndInsert makes three requests where an outbox makes five, because it finds no duplicates and repairs nothing.
 func commitAndInsert(c *client, ctx context.Context, ids []string) ([]int, error) {
 	read, err := c.read(ctx, key)
@@ -56,6 +82,7 @@ type batcher struct {
 	client   *client
 	attempt  attemptFunc
 	duration time.Duration // Of an attempt. The backoff is tuned to it.
+	pause    time.Duration // After each batch, so that its callers can join the next.
 	queue    chan *request
 }
 
@@ -68,8 +95,8 @@ type request struct {
 	err  error
 }
 
-func startBatcher(c *client, attempt attemptFunc, duration time.Duration) process {
-	b := &batcher{client: c, attempt: attempt, duration: duration, queue: make(chan *request, 4096)}
+func startBatcher(c *client, attempt attemptFunc, duration, pause time.Duration) process {
+	b := &batcher{client: c, attempt: attempt, duration: duration, pause: pause, queue: make(chan *request, 4096)}
 
 	var running sync.WaitGroup
 	running.Go(b.run)
@@ -101,6 +128,8 @@ func (b *batcher) run() {
 			time.Sleep(b.backoff(conflicts))
 			batch = b.refill(batch)
 		}
+
+		time.Sleep(b.pause)
 	}
 }
 

@@ -13,10 +13,20 @@ import (
 
 // The names of the contenders.
 const (
-	byHand       = "by hand"
-	withDefaults = "defaults"
-	withAdvice   = "advice"
+	byHand          = "by hand"
+	byHandWithPause = "by hand+pause"
+	withDefaults    = "defaults"
+	withAdvice      = "advice"
+
+	// These follow the advice, except for GatherBelow and Linger.
+	withGathering    = "with GatherBelow"
+	withoutGathering = "without GatherBelow"
+	withoutLinger    = "without Linger"
+	gatheringInstead = "GatherBelow for Linger"
 )
+
+// briefWork is the Work of a pool whose callers come straight back. The batcher's pause is tuned to it.
+const briefWork = time.Millisecond
 
 // workload says who writes the key.
 type workload struct {
@@ -27,6 +37,9 @@ type workload struct {
 	// Each process gets Rate inputs per attempt at random times, or has so many Callers with one input at a time.
 	Rate    float64
 	Callers int
+
+	Work      time.Duration // Before each input, one of the Callers works for a random time of up to this.
+	QuietRate float64       // If positive, the last process has no Callers, and this in place of Rate.
 
 	OthersFaster int     // If positive, all processes but the first are so many times as fast.
 	LostReplies  float64 // See [store].
@@ -62,11 +75,27 @@ func (r round) run() (load.Sample, error) {
 		err = errors.Join(err, p.close())
 	}
 	err = errors.Join(err, r.finishRows(remote), remote.check(results.answers))
+	if r.Pipeline == aWholeRecord {
+		err = errors.Join(err, remote.checkView())
+	}
 	return results.sample(r.lasts()), err
 }
 
 func (r round) advice() settings {
 	s := advise(r.Attempt, r.Processes)
+
+	switch r.Contender {
+	case withGathering:
+		s.lanes.GatherBelow = gatherBelowFor(r.Attempt)
+	case withoutGathering:
+		s.lanes.GatherBelow = 0
+	case withoutLinger:
+		s.lanes.Linger = 0
+	case gatheringInstead:
+		s.lanes.GatherBelow = gatherBelowFor(r.Attempt)
+		s.lanes.Linger = 0
+	}
+
 	if r.deviate != nil {
 		r.deviate(&s)
 	}
@@ -81,7 +110,7 @@ func (r round) connect(remote *store, n int) *client {
 	if n > 0 && r.OthersFaster > 0 {
 		roundTrip /= time.Duration(r.OthersFaster)
 	}
-	return &client{remote, roundTrip}
+	return &client{store: remote, roundTrip: roundTrip}
 }
 
 func (r round) start(c *client) process {
@@ -102,7 +131,9 @@ func (r round) startContender(c *client) process {
 
 	switch r.Contender {
 	case byHand:
-		return startBatcher(c, p.byHand, r.Attempt)
+		return startBatcher(c, p.byHand, r.Attempt, 0)
+	case byHandWithPause:
+		return startBatcher(c, p.byHand, r.Attempt, briefWork)
 	case withDefaults:
 		return p.start(c, settings{retry: recommended})
 	}
@@ -113,22 +144,34 @@ func (r round) startContender(c *client) process {
 func (r round) offer(n int, call func(id string)) {
 	end := time.Now().Add(r.lasts())
 
+	callers, rate := r.Callers, r.Rate
+	if r.QuietRate > 0 && n == r.Processes-1 {
+		callers, rate = 0, r.QuietRate
+	}
+
 	var calling sync.WaitGroup
 	defer calling.Wait()
 
-	for caller := range r.Callers {
+	for caller := range callers {
 		calling.Go(func() {
+			random := r.randomFor(n, 1+caller)
 			for i := 0; time.Now().Before(end); i++ {
+				time.Sleep(time.Duration(random.Float64() * float64(r.Work)))
 				call(fmt.Sprint(n, "-", caller, "-", i))
 			}
 		})
 	}
 
-	random := rand.New(rand.NewPCG(r.Seed, uint64(1+n)))
-	for i := 0; r.Rate > 0 && time.Now().Before(end); i++ {
-		time.Sleep(time.Duration(random.ExpFloat64() / r.Rate * float64(r.Attempt)))
+	random := r.randomFor(n, 0)
+	for i := 0; rate > 0 && time.Now().Before(end); i++ {
+		time.Sleep(time.Duration(random.ExpFloat64() / rate * float64(r.Attempt)))
 		calling.Go(func() { call(fmt.Sprint(n, "-", i)) })
 	}
+}
+
+// randomFor returns one of the streams of the process with the number n. No two are the same, nor that of the store.
+func (r round) randomFor(n, stream int) *rand.Rand {
+	return rand.New(rand.NewPCG(r.Seed, uint64(1+n+stream*r.Processes)))
 }
 
 // finishRows lets a sweeper write the rows that the closed outboxes have left in the record.

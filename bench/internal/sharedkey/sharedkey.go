@@ -1,15 +1,15 @@
-// Package sharedkey checks the manual's advice for several processes on one busy key, in virtual time. It compares a fold
-// and an outbox that follow the advice with their defaults, and with a batcher by hand.
+// Package sharedkey checks the manual's advice for one busy key of a slow store, in virtual time. It compares pipelines that
+// follow the advice with other settings, and with a batcher by hand.
+//
+// [Section] has several processes that share the key. [SlowStore] has one, and shows who gains from GatherBelow.
 package sharedkey
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
 	"github.com/goferry/goferry/bench/internal/virtual"
@@ -19,15 +19,18 @@ const (
 	// inputsPerAttempt is the rate of each process, at which it nearly always has a batch to send.
 	inputsPerAttempt = 2
 
-	// The lengths of a round.
-	publishedAttempts = 1000
-	quickAttempts     = 20
+	// The loads with a pool of workers in each process.
+	poolAttempt           = 200 * time.Millisecond
+	workersPerProcess     = 16
+	quietInputsPerAttempt = 0.2
 )
+
+var sharedLoads scenarios = slices.Concat(independentLoads(), poolLoads())
 
 // Section measures every contender on every workload. Its program must call [ServeIfChild] first.
 var Section = suite.Section{
 	Name:    "shared-key",
-	Suites:  []suite.Suite{{Name: "memory", Title: "One busy key", Workloads: suiteWorkloads(), Start: startSession}},
+	Suites:  []suite.Suite{sharedLoads.suite("One busy key")},
 	Rounds:  5,
 	Summary: summarize,
 	Page:    report.Readme,
@@ -36,18 +39,38 @@ var Section = suite.Section{
 
 var runner = virtual.Runner[round]{Variable: "GOFERRY_BENCH_SHARED_KEY_ROUND", Run: round.run}
 
-// ServeIfChild returns at once, unless [Section] has started this process. Then it prints the sample of a round, and exits.
+// ServeIfChild returns at once, unless a section has started this process. Then it prints the sample of a round, and exits.
 func ServeIfChild() { runner.ServeIfChild() }
 
-// published returns the rows of the table.
-func published() []workload {
-	var all []workload
+// independentLoads returns the rows of the first table.
+func independentLoads() []scenario {
+	var all []scenario
 	for _, pipeline := range []string{aFold, anOutbox} {
 		for _, attempt := range []time.Duration{10 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second} {
 			for _, processes := range []int{1, 3, 8} {
-				all = append(all, workload{Pipeline: pipeline, Attempt: attempt, Processes: processes, Rate: inputsPerAttempt})
+				w := workload{Pipeline: pipeline, Attempt: attempt, Processes: processes, Rate: inputsPerAttempt}
+				all = append(all, scenario{w.name(), w, []string{byHand, withDefaults, withAdvice}})
 			}
 		}
+	}
+	return all
+}
+
+// poolLoads returns the rows of the second table.
+func poolLoads() []scenario {
+	contenders := []string{byHandWithPause, withAdvice, withGathering, withoutLinger, gatheringInstead}
+
+	var all []scenario
+	for _, pipeline := range []string{aFold, anOutbox} {
+		w := workload{Pipeline: pipeline, Attempt: poolAttempt, Callers: workersPerProcess, Work: briefWork}
+		for _, pools := range []int{2, 3, 8} {
+			w.Processes = pools
+			all = append(all, scenario{fmt.Sprintf("%s / %d pools", pipeline, pools), w, contenders})
+		}
+
+		w.Processes = 4
+		w.QuietRate = quietInputsPerAttempt
+		all = append(all, scenario{pipeline + " / 3 pools + 1 quiet", w, contenders})
 	}
 	return all
 }
@@ -56,39 +79,12 @@ func (w workload) name() string {
 	return fmt.Sprintf("%s / %v / %d", w.Pipeline, w.Attempt, w.Processes)
 }
 
-// publishedAs returns the workload with this name, which must exist.
-func publishedAs(name string) workload {
-	all := published()
-	return all[slices.IndexFunc(all, func(w workload) bool { return w.name() == name })]
-}
-
-func suiteWorkloads() []suite.Workload {
-	var all []suite.Workload
-	for _, w := range published() {
-		all = append(all, suite.Workload{Name: w.name(), Contenders: []string{byHand, withDefaults, withAdvice}})
-	}
-	return all
-}
-
-// startSession gives all contenders the same seeds: the first round of each has 1, the second 2, and so on.
-func startSession(_ context.Context, _ string, config suite.Config) (suite.Session, error) {
-	seeds := map[[2]string]uint64{}
-
-	measure := func(ctx context.Context, w suite.Workload, contender string) (load.Sample, error) {
-		cell := [2]string{w.Name, contender}
-		seeds[cell]++
-
-		r := round{workload: publishedAs(w.Name), Contender: contender, Seed: seeds[cell], Attempts: publishedAttempts}
-		if config.Quick {
-			r.Attempts = quickAttempts
-		}
-		return runner.InChild(ctx, r)
-	}
-	return suite.Session{Round: measure, Close: func() error { return nil }}, nil
-}
-
 func summarize(t *report.Tables, r suite.Result) {
-	w := publishedAs(r.Workload)
+	w := sharedLoads.named(r.Workload)
+	if w.Callers > 0 {
+		summarizePools(t, r)
+		return
+	}
 
 	row := t.Row("pipeline / attempt / processes", r.Workload)
 	row.Set("deadline", advise(w.Attempt, w.Processes).deadline.Seconds())
@@ -96,6 +92,14 @@ func summarize(t *report.Tables, r suite.Result) {
 		median := r.P50(c).Median()
 		longest := slices.Max(r.Count(c, longestWait))
 		row.Set(c, fmt.Sprintf("%s (%s, %s)", failedShare(r, c), inSeconds(median), inSeconds(longest)))
+	}
+}
+
+func summarizePools(t *report.Tables, r suite.Result) {
+	row := t.Row("inputs/s", r.Workload)
+	for _, c := range r.Contenders {
+		longest := slices.Max(r.Count(c, longestWait))
+		row.Set(c, fmt.Sprintf("%.0f (%s, %s)", r.Rate(c).Median(), failedShare(r, c), inSeconds(longest)))
 	}
 }
 

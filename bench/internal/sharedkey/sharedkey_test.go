@@ -37,12 +37,12 @@ func skipIfShort(t *testing.T) {
 }
 
 // If no call fails, no batcher can fail fewer.
-func TestTheAdviceFailsNoCallOfTheTable(t *testing.T) {
+func TestTheAdviceFailsNoCallOfTheTables(t *testing.T) {
 	t.Parallel()
-	for _, w := range published() {
-		t.Run(w.name(), func(t *testing.T) {
+	for _, s := range sharedLoads {
+		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
-			assert.Equal(t, percentFailed(t, advised(w, 150)), 0)
+			assert.Equal(t, percentFailed(t, advised(s.workload, 150)), 0)
 		})
 	}
 }
@@ -59,21 +59,36 @@ func TestCallsFailWithoutTheAdvice(t *testing.T) {
 	}
 }
 
+// Without Linger, the pool that has just committed keeps winning, and the callers of the other reach their deadline.
+func TestPoolsFailCallsWithoutLinger(t *testing.T) {
+	t.Parallel()
+	r := advised(sharedLoads.named("outbox / 2 pools"), 300)
+	r.OthersFaster = 3 // Between equal processes a call fails too rarely for a short round.
+	assert.Equal(t, percentFailed(t, r), 0)
+
+	for _, r.Contender = range []string{withoutLinger, gatheringInstead} {
+		if percentFailed(t, r) == 0 {
+			t.Errorf("%s: no call has failed, so the manual is out of date", r.Contender)
+		}
+	}
+}
+
 func TestTheAdviceHoldsOnOtherLoads(t *testing.T) {
 	t.Parallel()
 	skipIfShort(t)
 
 	loads := map[string]workload{
-		"one caller each":  {Callers: 1},
-		"16 callers each":  {Callers: 16},
-		"rare inputs":      {Rate: 0.1},
-		"ten per attempt":  {Rate: 10},
-		"a slower process": {Rate: inputsPerAttempt, OthersFaster: 3},
-		"lost replies":     {Rate: inputsPerAttempt, LostReplies: 0.1},
+		"one caller each":   {Callers: 1},
+		"16 callers each":   {Callers: 16},
+		"a pool and others": {Callers: 16, Work: briefWork, Rate: inputsPerAttempt},
+		"rare inputs":       {Rate: 0.1},
+		"ten per attempt":   {Rate: 10},
+		"a slower process":  {Rate: inputsPerAttempt, OthersFaster: 3},
+		"lost replies":      {Rate: inputsPerAttempt, LostReplies: 0.1},
 	}
 	for name, w := range loads {
 		for _, pipeline := range []string{aFold, anOutbox} {
-			for _, processes := range []int{2, 3, 8} {
+			for _, processes := range []int{1, 2, 3, 8} {
 				r := advised(w, 200)
 				r.Pipeline, r.Attempt, r.Processes = pipeline, slowAttempt, processes
 

@@ -1,6 +1,7 @@
 package sharedkey
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -41,6 +42,7 @@ type store struct {
 	pending bool
 	writes  int // It makes the tokens.
 	rows    map[string]int
+	view    []byte // The body that a WholeRecord has projected last.
 }
 
 func newStore(seed uint64, lostReplies float64) *store {
@@ -76,7 +78,7 @@ func (s *store) swapLocked(token string, body []byte, pending bool, entries []en
 
 func (s *store) insertLocked(entries []entry) {
 	for _, e := range entries {
-		if _, exists := s.rows[e.ID]; !exists {
+		if !s.hasRowLocked(e) {
 			s.rows[e.ID] = e.Row
 		}
 	}
@@ -90,6 +92,11 @@ func (s *store) findLocked(ids []string) map[string]int {
 		}
 	}
 	return found
+}
+
+func (s *store) hasRowLocked(e entry) bool {
+	_, exists := s.rows[e.ID]
+	return exists
 }
 
 func (s *store) isPending() bool {
@@ -128,6 +135,17 @@ func (s *store) check(answers map[string]int) error {
 	return nil
 }
 
+// checkView fails unless the view has the final state.
+func (s *store) checkView() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if !bytes.Equal(s.view, s.body) {
+		return fmt.Errorf("the view is %s, but the state is %s", s.view, s.body)
+	}
+	return nil
+}
+
 // encodeCount returns a record in the form that an outbox has too.
 func encodeCount(count int) []byte { return fmt.Appendf(nil, `{"state":%d}`, count) }
 
@@ -145,6 +163,9 @@ func decodeCount(body []byte) (int, error) {
 type client struct {
 	store     *store
 	roundTrip time.Duration // The mean.
+
+	// lastWritten is the guess of a fold. A process runs one batch at a time, so it needs no lock.
+	lastWritten record
 }
 
 // send makes a request, and runs apply under the store's lock when half of its time has passed.
