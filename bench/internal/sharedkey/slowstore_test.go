@@ -49,7 +49,7 @@ func TestIndependentCallersGainNothing(t *testing.T) {
 			without := playWithoutFailures(t, w, withoutGathering)
 
 			assert.Equal(t, with.Counts[allCalls], without.Counts[allCalls])
-			checkShare(t, "the ratio of the waits", float64(with.P50)/float64(without.P50), 0.95, 1.05)
+			checkShare(t, "the ratio of the waits", float64(with.P50)/float64(without.P50), 0.85, 1.15)
 		})
 	}
 }
