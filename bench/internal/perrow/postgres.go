@@ -23,7 +23,7 @@ var Postgres = suite.Section{
 			typedLoad(1, 64, 1), typedLoad(1, 64, 20), typedLoad(1, 64, 2000), typedLoad(1, 8, 2000), typedLoad(1, 1, 20),
 			typedLoad(2, 64, 20), typedLoad(3, 64, 1), typedLoad(3, 64, 20), typedLoad(3, 64, 2000)),
 		replicaSuite("postgres-1ms", "PostgreSQL at 1 ms", checkingHost(time.Millisecond),
-			typedLoad(1, 8, 2000), typedLoad(1, 1, 20), typedLoad(3, 64, 20)),
+			typedLoad(1, 64, 1), typedLoad(1, 8, 2000), typedLoad(1, 1, 20), typedLoad(3, 64, 20)),
 	},
 }
 
