@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -342,5 +343,35 @@ func TestGathering_KeylessFerriesIgnoreIt(t *testing.T) {
 		assert.Value(lanes.Submit(t.Context(), 1))
 
 		assert.Equal(t, time.Since(start), 10*slowCall)
+	})
+}
+
+// Each batch of the pool is full, and has lower ranks than the other input.
+func TestGathering_APoolDoesNotKeepDisplacingAnInput(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		cfg := ferry.Config{GatherBelow: time.Hour, MaxBatch: 4}
+		lanes := ferry.PerKey(cfg, func(int) int { return 0 }, func(_ context.Context, _ int, ranks []int) ([]int, error) {
+			time.Sleep(slowCall)
+			return ranks, nil
+		}).WithRank(func(rank int) int64 { return int64(rank) })
+		defer lanes.Close(t.Context())
+
+		var workers sync.WaitGroup
+		defer workers.Wait()
+		for range 2 {
+			workers.Go(func() {
+				for range 30 {
+					lanes.SubmitAll(t.Context(), []int{0, 0})
+					time.Sleep(time.Microsecond)
+				}
+			})
+			pass(slowCall / 2)
+		}
+		pass(10*slowCall + slowCall/2)
+
+		start := time.Now()
+		assert.Value(lanes.Submit(t.Context(), 1))
+
+		assert.Equal(t, time.Since(start).Truncate(slowCall), 2*slowCall) // The rest of a call, and two more.
 	})
 }
