@@ -249,8 +249,19 @@ func TestTheGuideFindsAndUpdatesWithinTheQuota(t *testing.T) {
 }
 
 // Two spreadsheets of one account get half of its quota each.
+//
+// Callers have 48 writes a minute and a batch takes two, so a round of one batch for each queue lasts 5 s. A call
+// usually waits for one round, because its queue forms the next batch only when the quota is back. But a queue does
+// that only if its last append has found the quota used up. When the load begins, a batch may therefore form early and
+// wait for a round, and a call that just misses it waits for another. How the queues meet depends on the jitter of Run.
 func TestCallersComeFirst_QueuesShareAPacer(t *testing.T) {
 	t.Parallel()
+	const (
+		round    = 5 * time.Second
+		requests = 4 * time.Second // Those of the call's batch, and of a sync that has the turn before it.
+		every    = time.Second / 2
+	)
+
 	inLive(t, func(l live) {
 		config := sheets.Config{Tables: []sheets.Table{tables.Schema[User]()}, Sync: sheets.SyncSweeper, Pacer: sheets.NewPacer(60)}
 		var both []tables.Table[User]
@@ -262,8 +273,13 @@ func TestCallersComeFirst_QueuesShareAPacer(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 
-		l.steadily(240, time.Second/2, func(i int) error {
-			return l.within(10*time.Second, func(ctx context.Context) error { return both[i%2].Insert(ctx, &User{Email: address(i)}) })
+		l.steadily(240, every, func(i int) error {
+			limit := round + requests
+			if time.Duration(i)*every < 2*round {
+				limit += round
+			}
+
+			return l.within(limit, func(ctx context.Context) error { return both[i%2].Insert(ctx, &User{Email: address(i)}) })
 		})
 	})
 }
