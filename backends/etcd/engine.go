@@ -42,9 +42,6 @@ type engine struct {
 	path string
 }
 
-// GathersByDefault implements [hint.Gatherer].
-func (engine) GathersByDefault() {}
-
 var _ durable.Engine = engine{}
 
 func (e engine) record(key string) string  { return e.path + "r/" + url.PathEscape(key) }
