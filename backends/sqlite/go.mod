@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270104024323-5fdce780102d
+	github.com/goferry/goferry v0.0.0-20270104105648-7010f8eeca32
 	modernc.org/sqlite v1.62.0
 )
 
