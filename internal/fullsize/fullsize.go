@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 )
 
@@ -33,6 +34,7 @@ type Run struct {
 	t         *testing.T
 	processes int
 	callers   int // of all processes together
+	start     *start
 	network
 
 	resubmissions atomic.Int64
@@ -46,7 +48,22 @@ func OneProcess(t *testing.T) *Run { return newRun(t, 1, 600) }
 func ThreeProcesses(t *testing.T) *Run { return newRun(t, 3, 900) }
 
 func newRun(t *testing.T, processes, callers int) *Run {
-	return &Run{Rounds: 2, t: t, processes: processes, callers: callers, network: network{random: rand.New(rand.NewPCG(1, 1))}}
+	return &Run{
+		Rounds:    2,
+		t:         t,
+		processes: processes,
+		callers:   callers,
+		start:     newStart(processes, callers),
+		network:   network{random: rand.New(rand.NewPCG(1, 1))},
+	}
+}
+
+// Observer lets the run fill a batch in each process, and tells the network which requests belong to a full batch.
+func (r *Run) Observer() ferry.Observer {
+	return ferry.Observer{BatchStarted: func(ctx context.Context, batch ferry.Batch) context.Context {
+		r.start.holdBatch()
+		return markIfFull(ctx, batch)
+	}}
 }
 
 // AloneAndShared runs test with one process and with three, as parallel subtests in virtual time.
@@ -126,10 +143,7 @@ func submitAll[Answer comparable](r *Run, design Design[Answer]) []call[Answer] 
 	var callers sync.WaitGroup
 	for caller := range r.callers {
 		callers.Go(func() {
-			// The first caller of each process goes alone, so that all others queue behind its batch.
-			if caller >= r.processes {
-				time.Sleep(oneWay)
-			}
+			r.start.admit(caller)
 
 			for n := caller; n < len(calls); n += r.callers {
 				c := &calls[n]

@@ -35,14 +35,12 @@ type network struct {
 // fullBatchKey is the key of an *atomic.Bool in the context of a full batch. It says whether the batch has lost a reply.
 type fullBatchKey struct{}
 
-// Observer tells the network which requests belong to a full batch.
-func (n *network) Observer() ferry.Observer {
-	return ferry.Observer{BatchStarted: func(ctx context.Context, batch ferry.Batch) context.Context {
-		if batch.Size != fullBatch {
-			return ctx
-		}
-		return context.WithValue(ctx, fullBatchKey{}, new(atomic.Bool))
-	}}
+// markIfFull returns a context from which the network can tell whether a request belongs to a full batch.
+func markIfFull(ctx context.Context, batch ferry.Batch) context.Context {
+	if batch.Size != fullBatch {
+		return ctx
+	}
+	return context.WithValue(ctx, fullBatchKey{}, new(atomic.Bool))
 }
 
 // Read makes a request that writes nothing.
