@@ -62,7 +62,7 @@ func TestGracefulClose_BlocksUntilTheLastAnswer(t *testing.T) {
 	})
 }
 
-func TestGracefulClose_WhenItsContextEndsQueuedInputsAreNotSentAndCallsDeliver(t *testing.T) {
+func TestGracefulClose_AfterItsContextEnds(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{MaxInFlight: 2, CancelGrace: time.Minute})
 		committed, failed := p.submit("a1"), p.submit("b1")

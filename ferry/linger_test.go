@@ -35,7 +35,7 @@ func TestBatchFormation_ALingerStartsWithTheFirstInput(t *testing.T) {
 	})
 }
 
-func TestBatchFormation_ALingerOfABatchFormedDuringACallStartsWhenTheCallEnds(t *testing.T) {
+func TestBatchFormation_LingerStartsAfterTheCall(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second})
 		p.submit("a1")
@@ -185,7 +185,7 @@ func TestBatchFormation_CloseEndsAllLingers(t *testing.T) {
 	})
 }
 
-func TestBatchFormation_InputsThatArriveWhileTheLaneWaitsForItsSlotJoinItsBatch(t *testing.T) {
+func TestBatchFormation_InputsJoinAWaitingLane(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Second, MaxInFlight: 1})
 		p.submit("z1")

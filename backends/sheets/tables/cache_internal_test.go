@@ -34,7 +34,7 @@ func readAfterWrite(t *testing.T, pause time.Duration) {
 }
 
 // What a read returns that began before a write may be old. So it is not kept.
-func TestConfirmedReads_ThoseUnderWayAreNotKept(t *testing.T) { readAfterWrite(t, time.Second) }
+func TestConfirmedReads_RunningReadsAreNotCached(t *testing.T) { readAfterWrite(t, time.Second) }
 
 // For the same reason a caller that comes after the write does not get its result.
-func TestConfirmedReads_ThoseUnderWayAreNotJoined(t *testing.T) { readAfterWrite(t, 0) }
+func TestConfirmedReads_RunningReadsAreNotJoined(t *testing.T) { readAfterWrite(t, 0) }
