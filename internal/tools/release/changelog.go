@@ -34,7 +34,7 @@ func (r repository) moveChanges(version string, now time.Time) error {
 }
 
 // newestRelease returns the highest version that has a heading in the changelog, or "" if there is none.
-// The first releases have no tags, so only their headings, such as "## 0.7 - 2026-12-27", record their numbers.
+// The first releases have no tags, so only their headings, such as "## 0.20 - 2027-01-04", record their numbers.
 func newestRelease(changelog string) (newest string) {
 	for line := range strings.Lines(changelog) {
 		words := strings.Fields(line)
