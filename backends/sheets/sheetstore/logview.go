@@ -127,7 +127,12 @@ func ofPut[K comparable](key K, err error) error {
 
 // Subscription returns a view of a service that writes one row for each entry to a [LogTable], in
 // batches. The view has the name of the table. row returns an entry's cells by column, or nil for an
-// entry that needs no row. Strings are stored as text, never as formulas, numbers or dates.
+// entry that needs no row. It also gets rejections and tombstones, which have no events. Strings are
+// stored as text, never as formulas, numbers or dates.
+//
+// Add the LogTable to the queue's tables, and the view to those of the service:
+//
+//	notes.Views = append(notes.Views, sheetstore.Subscription(db, "Notes", noteRow))
 //
 // The column "key" holds [goferry.Entry.UID], so an entry that is delivered again keeps the row that it
 // has. A row that no cell can hold blocks the later entries of its key.
@@ -135,7 +140,8 @@ func ofPut[K comparable](key K, err error) error {
 // On the tombstone of [goferry.Service.Delete] it removes the earlier rows of that key, and the next sync
 // those of the visible sheet. Rows without an "_origin" stay, and so does the file's version history.
 // That column is blank in rows that a [LogView] wrote, and in rows from before the table had it, so
-// remove those yourself.
+// remove those yourself. The API cannot erase the version history. To be rid of that, copy the file, run
+// sheetsq repair on the copy, and delete the original.
 //
 // Services with different names may share a table: each removes only its own rows. A row without a
 // "_service" counts as the service's own, unless the table has rows of another one.
