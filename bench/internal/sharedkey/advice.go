@@ -10,32 +10,46 @@ import (
 
 // settings are what the manual tells a user to choose.
 type settings struct {
-	lanes    ferry.Config
-	retry    schedule.Schedule
-	deadline time.Duration // Of the callers.
-	limits   outbox.Config // The advice leaves these at their defaults.
+	lanes     ferry.Config
+	outbox    outbox.Config     // Only its limits are set.
+	retry     schedule.Schedule // For a fold or an outbox.
+	viewRetry schedule.Schedule // For a ProjectedWrite.
+	deadline  time.Duration     // For the callers.
 }
 
-// recommended is the schedule that the manual gives for fast stores, and the default of an outbox.
-var recommended = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
+// advise returns the settings for processes that each get up to perSecond inputs for one key. An attempt is a batch that
+// meets no other writer, without the view of a ProjectedWrite. view is the time of that view, or zero if there is none.
+func advise(attempt, view time.Duration, processes int, perSecond float64) (s settings) {
+	commits := time.Duration(processes) * attempt
+	turn := commits + view
 
-const defaultBatchTimeout = 30 * time.Second
-
-// advise has the formulas of docs/own-store.md, "If a write takes seconds".
-func advise(attempt time.Duration, processes int) settings {
-	oneEach := time.Duration(processes) * attempt
-
-	s := settings{retry: recommended, deadline: 10 * oneEach}
-	s.lanes.BatchTimeout = max(s.deadline, defaultBatchTimeout)
+	s.deadline = 10 * turn
+	s.lanes.BatchTimeout = max(s.deadline, 30*time.Second)
 
 	if processes > 1 {
-		s.lanes.Linger = oneEach
+		s.lanes.Linger = commits
 		s.retry = schedule.Spaced(attempt).JitteredBetween(0, 1).And(schedule.Recurs(30))
 	} else {
-		s.lanes.GatherBelow = gatherBelowFor(attempt)
+		s.lanes.GatherBelow = 3 * turn
+		s.retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).
+			Jittered().And(schedule.Recurs(10))
+	}
+
+	if view > 0 {
+		s.viewRetry = schedule.Recurs(0)
+
+		// If the view hangs, a caller waits for its own batch and for the one ahead to time out.
+		s.deadline = 3 * s.lanes.BatchTimeout
+	}
+
+	// A full batch does not linger, so a batch holds all inputs whose callers may be waiting.
+	waiting := int(perSecond * s.deadline.Seconds())
+	s.lanes.MaxBatch = max(waiting, 256)
+	s.lanes.MaxQueued = max(4*waiting, 16384)
+
+	// An outbox would otherwise split its requests. The size allows for rows of 1 KiB.
+	if waiting > 500 {
+		s.outbox = outbox.Config{MaxRequest: waiting, MaxRows: 2 * waiting, MaxBytes: waiting << 10}
 	}
 	return s
 }
-
-// gatherBelowFor returns a bound that hardly any attempt reaches, although their durations vary.
-func gatherBelowFor(attempt time.Duration) time.Duration { return 3 * attempt }

@@ -48,7 +48,7 @@ func commitAndProject(c *client, ctx context.Context, ids []string) ([]int, erro
 	if err != nil {
 		return nil, err
 	}
-	return rows, c.project(ctx, key, stored)
+	return rows, c.projectAtomically(ctx, key, stored)
 }
 
 // commitAndInsert makes three requests where an outbox makes five, because it finds no duplicates and repairs nothing.

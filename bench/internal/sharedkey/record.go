@@ -24,7 +24,7 @@ func (r record) with(id string) (next record, row int, changed bool) {
 	}
 
 	row = r.count
-	r.added = append(slices.Clip(r.added), entry{ID: id, Row: row})
+	r.added = append(r.added, entry{ID: id, Row: row}) // Each attempt starts with none, so no two share the array.
 	r.count++
 	return r, row, true
 }
@@ -65,17 +65,4 @@ func (c *client) guess(string, []string) (record, bool) { return c.lastWritten, 
 func (c *client) writePending(ctx context.Context, key string, read, next record) (record, error) {
 	next.pending = true
 	return c.write(ctx, key, read, next)
-}
-
-// project writes the view and clears the marker in one request.
-func (c *client) project(ctx context.Context, _ string, r record) error {
-	return c.send(ctx, func(s *store) error {
-		if r.token != s.token {
-			return errConflict
-		}
-
-		s.view = encodeCount(r.count)
-		s.pending = false
-		return nil
-	})
 }

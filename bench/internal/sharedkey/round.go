@@ -1,14 +1,17 @@
 package sharedkey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/load"
+	"github.com/goferry/goferry/schedule"
 )
 
 // The names of the contenders.
@@ -18,12 +21,20 @@ const (
 	withDefaults    = "defaults"
 	withAdvice      = "advice"
 
-	// These follow the advice, except for GatherBelow and Linger.
+	// These follow the advice, except as their names say.
 	withGathering    = "with GatherBelow"
 	withoutGathering = "without GatherBelow"
 	withoutLinger    = "without Linger"
 	gatheringInstead = "GatherBelow for Linger"
+	withStallAfter   = "with StallAfter"
+
+	// These follow the advice for a pipeline without a view.
+	viewIgnored   = "view ignored"
+	viewInAttempt = "view in the attempt"
 )
+
+// recommended is the schedule that the manual gives for fast stores, and the default of an outbox.
+var recommended = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 
 // briefWork is the Work of a pool whose callers come straight back. The batcher's pause is tuned to it.
 const briefWork = time.Millisecond
@@ -32,9 +43,10 @@ const briefWork = time.Millisecond
 type workload struct {
 	Pipeline  string
 	Attempt   time.Duration // The mean time of a batch that meets no other writer, in the slowest process.
+	View      time.Duration // The mean time of a view that is not part of the attempt.
 	Processes int
 
-	// Each process gets Rate inputs per attempt at random times, or has so many Callers with one input at a time.
+	// Each process gets Rate inputs per attempt and view at random times, or has so many Callers with one input at a time.
 	Rate    float64
 	Callers int
 
@@ -43,7 +55,26 @@ type workload struct {
 
 	OthersFaster int     // If positive, all processes but the first are so many times as fast.
 	LostReplies  float64 // See [store].
+	ViewFault    string  // If it is not empty, the view has this fault for the middle third of the round.
+	Padding      int     // Each ID is longer by so many bytes, and so is its row.
 	ShortLived   bool    // Each input starts a process of its own.
+}
+
+// batchTime returns the mean time of a batch that meets no other writer, with its view.
+func (w workload) batchTime() time.Duration { return w.Attempt + w.View }
+
+// perSecond returns the most inputs that a process gets. A pool's callers have one each in a turn of all processes.
+func (w workload) perSecond() float64 {
+	turn := time.Duration(w.Processes)*w.Attempt + w.View
+	return w.Rate/w.batchTime().Seconds() + float64(w.Callers)/turn.Seconds()
+}
+
+func (w workload) advised() settings { return advise(w.Attempt, w.View, w.Processes, w.perSecond()) }
+
+// gatherBelow returns what a single process is advised.
+func (w workload) gatherBelow() time.Duration {
+	w.Processes = 1
+	return w.advised().lanes.GatherBelow
 }
 
 // round is one measurement.
@@ -51,7 +82,7 @@ type round struct {
 	workload
 	Contender string
 	Seed      uint64
-	Attempts  int // Inputs arrive for the time of so many attempts.
+	Attempts  int // Inputs arrive for the time of so many attempts and views.
 
 	deviate func(*settings) // If it is not nil, it changes the advice. A child process does not get it.
 }
@@ -59,14 +90,17 @@ type round struct {
 // run measures the round, and checks the state, the rows and the answers. It must be called in a synctest bubble.
 func (r round) run() (load.Sample, error) {
 	remote := newStore(r.Seed, r.LostReplies)
-	results := newTally(r.advice().deadline)
+	remote.outage = outage{fault: r.ViewFault, from: time.Now().Add(r.lasts() / 3), until: time.Now().Add(r.lasts() * 2 / 3)}
+	results := newTally(r.advice().deadline, remote)
+
+	padding := strings.Repeat(" ", r.Padding)
 
 	var processes []process
 	var offering sync.WaitGroup
 	for n := range r.Processes {
 		p := r.start(r.connect(remote, n))
 		processes = append(processes, p)
-		offering.Go(func() { r.offer(n, func(id string) { results.submit(p, id) }) })
+		offering.Go(func() { r.offer(n, func(id string) { results.submit(p, id+padding) }) })
 	}
 	offering.Wait()
 
@@ -74,25 +108,35 @@ func (r round) run() (load.Sample, error) {
 	for _, p := range processes {
 		err = errors.Join(err, p.close())
 	}
-	err = errors.Join(err, r.finishRows(remote), remote.check(results.answers))
-	if r.Pipeline == aWholeRecord {
+	err = errors.Join(err, r.finishProjection(remote), remote.check(results.answers))
+
+	sample := results.sample(r.lasts())
+	if pipelines[r.Pipeline].hasView {
 		err = errors.Join(err, remote.checkView())
+		sample.Counts[notInView] = float64(results.notInView)
+		sample.Counts[longestLag] = 1000 * remote.longestViewLag().Seconds()
 	}
-	return results.sample(r.lasts()), err
+	return sample, err
 }
 
 func (r round) advice() settings {
-	s := advise(r.Attempt, r.Processes)
+	s := r.advised()
 
 	switch r.Contender {
+	case viewIgnored:
+		s = advise(r.Attempt, 0, r.Processes, r.perSecond())
+	case viewInAttempt:
+		s = advise(r.batchTime(), 0, r.Processes, r.perSecond())
 	case withGathering:
-		s.lanes.GatherBelow = gatherBelowFor(r.Attempt)
+		s.lanes.GatherBelow = r.gatherBelow()
 	case withoutGathering:
 		s.lanes.GatherBelow = 0
+	case withStallAfter:
+		s.lanes.StallAfter = r.View
 	case withoutLinger:
 		s.lanes.Linger = 0
 	case gatheringInstead:
-		s.lanes.GatherBelow = gatherBelowFor(r.Attempt)
+		s.lanes.GatherBelow = r.gatherBelow()
 		s.lanes.Linger = 0
 	}
 
@@ -102,7 +146,7 @@ func (r round) advice() settings {
 	return s
 }
 
-func (r round) lasts() time.Duration { return time.Duration(r.Attempts) * r.Attempt }
+func (r round) lasts() time.Duration { return time.Duration(r.Attempts) * r.batchTime() }
 
 // connect returns the client of the process with the number n.
 func (r round) connect(remote *store, n int) *client {
@@ -110,7 +154,7 @@ func (r round) connect(remote *store, n int) *client {
 	if n > 0 && r.OthersFaster > 0 {
 		roundTrip /= time.Duration(r.OthersFaster)
 	}
-	return &client{store: remote, roundTrip: roundTrip}
+	return &client{store: remote, roundTrip: roundTrip, viewTime: cmp.Or(r.View, roundTrip)}
 }
 
 func (r round) start(c *client) process {
@@ -164,7 +208,7 @@ func (r round) offer(n int, call func(id string)) {
 
 	random := r.randomFor(n, 0)
 	for i := 0; rate > 0 && time.Now().Before(end); i++ {
-		time.Sleep(time.Duration(random.ExpFloat64() / rate * float64(r.Attempt)))
+		time.Sleep(time.Duration(random.ExpFloat64() / rate * float64(r.batchTime())))
 		calling.Go(func() { call(fmt.Sprint(n, "-", i)) })
 	}
 }
@@ -174,13 +218,13 @@ func (r round) randomFor(n, stream int) *rand.Rand {
 	return rand.New(rand.NewPCG(r.Seed, uint64(1+n+stream*r.Processes)))
 }
 
-// finishRows lets a sweeper write the rows that the closed outboxes have left in the record.
-func (r round) finishRows(remote *store) error {
+// finishProjection lets a sweeper write the rows or the view that the closed processes have left pending.
+func (r round) finishProjection(remote *store) error {
 	if !remote.isPending() {
 		return nil
 	}
 
-	sweeping := startOutbox(r.connect(remote, 0), settings{})
-	time.Sleep(time.Minute)
+	sweeping := pipelines[r.Pipeline].start(r.connect(remote, 0), r.advised())
+	time.Sleep(time.Minute + 10*r.View)
 	return sweeping.close()
 }

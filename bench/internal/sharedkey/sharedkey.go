@@ -1,6 +1,8 @@
 // Package sharedkey checks the manual's advice for one busy key of a slow store, in virtual time. It compares pipelines that
 // follow the advice with other settings, and with a batcher by hand.
 //
+// The advice is the function in advice.go, which the manual shows and users copy.
+//
 // [Section] has several processes that share the key. [SlowStore] has one, and shows who gains from GatherBelow.
 package sharedkey
 
@@ -23,9 +25,11 @@ const (
 	poolAttempt           = 200 * time.Millisecond
 	workersPerProcess     = 16
 	quietInputsPerAttempt = 0.2
+
+	slowView = 4 * time.Second
 )
 
-var sharedLoads scenarios = slices.Concat(independentLoads(), poolLoads())
+var sharedLoads scenarios = slices.Concat(independentLoads(), poolLoads(), viewLoads())
 
 // Section measures every contender on every workload. Its program must call [ServeIfChild] first.
 var Section = suite.Section{
@@ -75,19 +79,42 @@ func poolLoads() []scenario {
 	return all
 }
 
+// viewLoads returns the rows of the third table.
+func viewLoads() []scenario {
+	contenders := []string{viewIgnored, viewInAttempt, withAdvice, withStallAfter}
+
+	var all []scenario
+	for _, pipeline := range []string{aSecondObject, anAtomicView} {
+		for _, attempt := range []time.Duration{200 * time.Millisecond, 2 * time.Second} {
+			for _, processes := range []int{1, 3, 8} {
+				w := workload{Pipeline: pipeline, Attempt: attempt, View: slowView, Processes: processes, Rate: inputsPerAttempt}
+				all = append(all, scenario{w.name(), w, contenders})
+			}
+		}
+	}
+	return all
+}
+
 func (w workload) name() string {
 	return fmt.Sprintf("%s / %v / %d", w.Pipeline, w.Attempt, w.Processes)
 }
 
 func summarize(t *report.Tables, r suite.Result) {
 	w := sharedLoads.named(r.Workload)
-	if w.Callers > 0 {
-		summarizePools(t, r)
-		return
-	}
 
+	switch {
+	case w.View > 0:
+		summarizeViews(t, r)
+	case w.Callers > 0:
+		summarizePools(t, r)
+	default:
+		summarizeIndependent(t, r, w)
+	}
+}
+
+func summarizeIndependent(t *report.Tables, r suite.Result, w workload) {
 	row := t.Row("pipeline / attempt / processes", r.Workload)
-	row.Set("deadline", advise(w.Attempt, w.Processes).deadline.Seconds())
+	row.Set("deadline", w.advised().deadline.Seconds())
 	for _, c := range r.Contenders {
 		median := r.P50(c).Median()
 		longest := slices.Max(r.Count(c, longestWait))
@@ -100,6 +127,16 @@ func summarizePools(t *report.Tables, r suite.Result) {
 	for _, c := range r.Contenders {
 		longest := slices.Max(r.Count(c, longestWait))
 		row.Set(c, fmt.Sprintf("%.0f (%s, %s)", r.Rate(c).Median(), failedShare(r, c), inSeconds(longest)))
+	}
+}
+
+func summarizeViews(t *report.Tables, r suite.Result) {
+	row := t.Row("view / attempt / processes", r.Workload)
+	for _, c := range r.Contenders {
+		median := r.P50(c).Median()
+		longest := slices.Max(r.Count(c, longestWait))
+		lag := slices.Max(r.Count(c, longestLag))
+		row.Set(c, fmt.Sprintf("%s (%s, %s, %s)", failedShare(r, c), inSeconds(median), inSeconds(longest), inSeconds(lag)))
 	}
 }
 

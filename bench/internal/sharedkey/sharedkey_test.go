@@ -82,15 +82,17 @@ func TestTheAdviceHoldsOnOtherLoads(t *testing.T) {
 		"16 callers each":   {Callers: 16},
 		"a pool and others": {Callers: 16, Work: briefWork, Rate: inputsPerAttempt},
 		"rare inputs":       {Rate: 0.1},
-		"ten per attempt":   {Rate: 10},
+		"16 per attempt":    {Rate: 16}, // With three processes, an outbox just keeps its default limits.
 		"a slower process":  {Rate: inputsPerAttempt, OthersFaster: 3},
 		"lost replies":      {Rate: inputsPerAttempt, LostReplies: 0.1},
 	}
+	views := map[string]time.Duration{aFold: 0, anOutbox: 0, aSecondObject: slowView, anAtomicView: slowView}
+
 	for name, w := range loads {
-		for _, pipeline := range []string{aFold, anOutbox} {
+		for pipeline, view := range views {
 			for _, processes := range []int{1, 2, 3, 8} {
 				r := advised(w, 200)
-				r.Pipeline, r.Attempt, r.Processes = pipeline, slowAttempt, processes
+				r.Pipeline, r.Attempt, r.View, r.Processes = pipeline, slowAttempt, view, processes
 
 				t.Run(name+"/"+r.name(), func(t *testing.T) {
 					t.Parallel()
@@ -99,26 +101,6 @@ func TestTheAdviceHoldsOnOtherLoads(t *testing.T) {
 			}
 		}
 	}
-}
-
-// An outbox splits the requests of a large batch, so its attempts get longer. And a full batch does not linger.
-func TestLimitFullBatchesOfAnOutbox(t *testing.T) {
-	t.Parallel()
-	skipIfShort(t)
-
-	r := advised(workload{Pipeline: anOutbox, Attempt: slowAttempt, Processes: 3, Rate: 70}, 150)
-	if percentFailed(t, r) == 0 {
-		t.Error("no call has failed, so the manual is out of date")
-	}
-
-	r.deviate = func(s *settings) {
-		s.lanes.MaxBatch = 1000
-		s.limits.MaxRequest = 1000
-	}
-	assert.Equal(t, percentFailed(t, r), 0)
-
-	r.Contender = byHand
-	assert.Equal(t, percentFailed(t, r), 0)
 }
 
 // Instances with one input each batch nothing, and Linger only delays them.
@@ -136,7 +118,7 @@ func TestLimitShortLivedInstances(t *testing.T) {
 				t.Parallel()
 				r := advised(workload{Pipeline: pipeline, Attempt: slowAttempt, Processes: 1, Rate: tt.rate, ShortLived: true}, 500)
 				r.deviate = func(s *settings) {
-					*s = advise(slowAttempt, 3)
+					*s = advise(slowAttempt, 0, 3, 0)
 					s.lanes.Linger = 0
 				}
 

@@ -56,8 +56,8 @@ func independent(w *workload) { w.Rate = inputsPerSecond * w.Attempt.Seconds() }
 
 // limit returns the inputs per second that the callers would get if each call took only one attempt.
 func (w workload) limit() float64 {
-	cycle := w.Attempt + w.Work/2
-	return float64(w.Callers)/cycle.Seconds() + w.Rate/w.Attempt.Seconds()
+	cycle := w.batchTime() + w.Work/2
+	return float64(w.Callers)/cycle.Seconds() + w.Rate/w.batchTime().Seconds()
 }
 
 func summarizeSlowStore(t *report.Tables, r suite.Result) {

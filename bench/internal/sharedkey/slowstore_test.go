@@ -14,6 +14,7 @@ func playWithoutFailures(t *testing.T, w workload, contender string) load.Sample
 	got := runner.InBubble(t, round{workload: w, Contender: contender, Seed: 1, Attempts: 150})
 
 	assert.Equal(t, got.Errors, 0)
+	assert.Equal(t, got.Counts[notInView], 0)
 	return got
 }
 
@@ -66,7 +67,7 @@ func TestTheAdviceLetsALaneGatherAtEachSpeed(t *testing.T) {
 
 func TestCheckFindsAStaleView(t *testing.T) {
 	t.Parallel()
-	remote := &store{body: encodeCount(2), view: encodeCount(1)}
+	remote := &store{body: encodeCount(2), view: view{count: 1}}
 
 	assert.ErrorContains(t, remote.checkView(), "the view is")
 }

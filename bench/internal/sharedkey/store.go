@@ -1,7 +1,6 @@
 package sharedkey
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,6 +32,7 @@ var (
 // store is a remote store in memory, with one record and a row for each input.
 type store struct {
 	lostReplies float64 // The share of the record's successful writes whose reply is lost.
+	outage      outage  // Of the view.
 
 	// mu guards all fields below.
 	mu      sync.Mutex
@@ -42,7 +42,7 @@ type store struct {
 	pending bool
 	writes  int // It makes the tokens.
 	rows    map[string]int
-	view    []byte // The body that a WholeRecord has projected last.
+	view    view
 }
 
 func newStore(seed uint64, lostReplies float64) *store {
@@ -69,6 +69,7 @@ func (s *store) swapLocked(token string, body []byte, pending bool, entries []en
 	s.body = body
 	s.pending = pending
 	s.insertLocked(entries)
+	s.view.noteCommit(len(entries))
 
 	if s.random.Float64() < s.lostReplies {
 		return "", errLostReply
@@ -135,17 +136,6 @@ func (s *store) check(answers map[string]int) error {
 	return nil
 }
 
-// checkView fails unless the view has the final state.
-func (s *store) checkView() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	if !bytes.Equal(s.view, s.body) {
-		return fmt.Errorf("the view is %s, but the state is %s", s.view, s.body)
-	}
-	return nil
-}
-
 // encodeCount returns a record in the form that an outbox has too.
 func encodeCount(count int) []byte { return fmt.Appendf(nil, `{"state":%d}`, count) }
 
@@ -163,14 +153,20 @@ func decodeCount(body []byte) (int, error) {
 type client struct {
 	store     *store
 	roundTrip time.Duration // The mean.
+	viewTime  time.Duration // The mean time of a projection that meets no other writer.
 
 	// lastWritten is the guess of a fold. A process runs one batch at a time, so it needs no lock.
 	lastWritten record
 }
 
-// send makes a request, and runs apply under the store's lock when half of its time has passed.
+// send makes a request of the usual duration.
 func (c *client) send(ctx context.Context, apply func(*store) error) error {
-	oneWay := c.store.vary(c.roundTrip) / 2
+	return c.sendTaking(ctx, c.roundTrip, apply)
+}
+
+// sendTaking makes a request, and runs apply under the store's lock when half of its time has passed.
+func (c *client) sendTaking(ctx context.Context, mean time.Duration, apply func(*store) error) error {
+	oneWay := c.store.vary(mean) / 2
 	if err := schedule.Sleep(ctx, oneWay); err != nil {
 		return err
 	}

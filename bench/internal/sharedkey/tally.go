@@ -13,20 +13,26 @@ import (
 const (
 	allCalls    = "calls"
 	longestWait = "longest ms"
+
+	// Only a pipeline with a view has these.
+	notInView  = "not in view"
+	longestLag = "longest lag ms"
 )
 
 // tally has what the callers got.
 type tally struct {
 	deadline time.Duration
+	store    *store
 
 	// mu guards all fields below while callers run.
-	mu      sync.Mutex
-	answers map[string]int  // The rows of the accepted inputs, by ID.
-	waits   []time.Duration // Of all calls.
+	mu        sync.Mutex
+	answers   map[string]int  // The rows of the accepted inputs, by ID.
+	waits     []time.Duration // Of all calls.
+	notInView int             // The accepted inputs that the view lacked when their callers were answered.
 }
 
-func newTally(deadline time.Duration) *tally {
-	return &tally{deadline: deadline, answers: map[string]int{}}
+func newTally(deadline time.Duration, remote *store) *tally {
+	return &tally{deadline: deadline, store: remote, answers: map[string]int{}}
 }
 
 // submit makes one call.
@@ -40,8 +46,13 @@ func (t *tally) submit(via process, id string) {
 	defer t.mu.Unlock()
 
 	t.waits = append(t.waits, time.Since(began))
-	if err == nil {
-		t.answers[id] = row
+	if err != nil {
+		return
+	}
+
+	t.answers[id] = row
+	if !t.store.viewHas(row) {
+		t.notInView++
 	}
 }
 
