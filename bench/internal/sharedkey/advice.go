@@ -21,16 +21,16 @@ type settings struct {
 // meets no other writer, without the view of a ProjectedWrite. view is the time of that view, or zero if there is none.
 func advise(attempt, view time.Duration, processes int, perSecond float64) (s settings) {
 	commits := time.Duration(processes) * attempt
-	turn := commits + view
+	cycle := commits + view
 
-	s.deadline = 10 * turn
+	s.deadline = 10 * cycle
 	s.lanes.BatchTimeout = max(s.deadline, 30*time.Second)
 
 	if processes > 1 {
 		s.lanes.Linger = commits
 		s.retry = schedule.Spaced(attempt).JitteredBetween(0, 1).And(schedule.Recurs(30))
 	} else {
-		s.lanes.GatherBelow = 3 * turn
+		s.lanes.GatherBelow = 3 * cycle
 		s.retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).
 			Jittered().And(schedule.Recurs(10))
 	}

@@ -35,7 +35,7 @@ func TestTheAdviceFailsNoCallWhileTheViewIsOutOfOrder(t *testing.T) {
 	}
 }
 
-// BatchTimeout is 30 s on a fast store, and so far more than ten turns.
+// BatchTimeout is 30 s on a fast store, and so far more than ten cycles.
 func TestTheAdviceFailsNoCallWhileAFastViewHangs(t *testing.T) {
 	t.Parallel()
 	w := workload{Pipeline: aSecondObject, Attempt: fastAttempt, View: 2 * fastAttempt, Processes: 3, Rate: inputsPerAttempt}
