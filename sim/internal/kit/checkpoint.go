@@ -13,13 +13,14 @@ var (
 	Forwards = Law{"a checkpoint only moves forwards",
 		"Compare the stored checkpoint and write the new one in one atomic step (update ... where checkpoint < ?), because the projection of an older record may come last."}
 	Covered = Law{"a checkpoint passes only what the view has",
-		"Move the checkpoint to the version of the record that was projected, never to the store's latest version, and do so with or after the write of the view. A record must be pending while its version is above the checkpoint, also as Write returns it."}
+		"Move the checkpoint to the version of the record that was projected, never to the store's latest version, and do so with or after the write of the view. A record must be pending while its version is above the checkpoint, also as Write returns it. If the record has a marker too, clear that last, and only if the store still holds the record."}
 	KeepsNewer = Law{"a late projection leaves a newer view as it is",
-		"Write the view only if it is older than the record, and compare and write in one atomic step. A condition on the checkpoint does not protect a view that another request writes. With ForRows, put must leave the rows of other entries alone."}
+		"Write the view only if it is older than the record, and compare and write in one atomic step. A condition on the checkpoint, or on the record and its marker, does not protect a view that another request writes. With ForRows, put must leave the rows of other entries alone."}
 )
 
 // checkpointAdvice ends the advice of each law that a correct checkpoint breaks.
-const checkpointAdvice = " If the record has no marker, because the view keeps a checkpoint that only moves forwards, set Kit.Checkpointed."
+const checkpointAdvice = " If the record has no marker, because the view keeps a checkpoint that only moves forwards, set Kit.Checkpointed." +
+	" Set it too if the view is a second object with the record's version, and Project returns nil when only the marker's write is refused."
 
 // mayHaveAdvanced reports whether an operation that has returned err may have moved the checkpoint. That does not
 // show if the record stays pending.
