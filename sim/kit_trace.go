@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/goferry/goferry/sim/internal/kit"
@@ -53,7 +54,7 @@ func table(h *kit.History) string {
 	slices.Sort(used)
 	legend := fmt.Sprintf("The key is %q", fmt.Sprint(h.Key))
 	for _, n := range slices.Compact(used) {
-		if id := fmt.Sprint(h.ID(n)); n < last && id != letter(n) {
+		if id := fmt.Sprint(h.ID(n)); n < maxLegend && id != letter(n) {
 			legend += fmt.Sprintf(", %s is %q", letter(n), id)
 		}
 	}
@@ -121,18 +122,46 @@ func answer(h *kit.History, s kit.Step) string {
 	return strings.TrimSpace(letters(h, s.Answered) + " " + s.Answer)
 }
 
-// last is the number of the letter z.
-const last = 25
+const (
+	// maxSpelledOut is the length of the longest list that a table shows letter by letter.
+	maxSpelledOut = 8
+	// maxLegend is how many letters a legend explains. No script has more entries.
+	maxLegend = 64
+)
 
-// letter returns the letter for an identity in a history: a for that of the first input. All from
-// the 26th on are z, because a table with more letters could not be read any more.
-func letter(n int) string { return string(rune('a' + min(n, last))) }
+// letter returns the letter for an identity in a history: a for that of the first input. After z come a2, b2 and so on.
+func letter(n int) string {
+	const alphabet = 26
 
-// letters returns the letters of the first eight ids.
-func letters(h *kit.History, ids []any) string {
-	var all []string
-	for _, n := range h.Numbers(ids[:min(len(ids), 8)]) {
-		all = append(all, letter(n))
+	name := string(rune('a' + n%alphabet))
+	if n >= alphabet {
+		name += strconv.Itoa(n/alphabet + 1)
 	}
-	return fmt.Sprint(all)
+	return name
+}
+
+// letters returns the letters of ids. It sorts a long list and joins its runs, as in [a..h j..v2]. So nothing is left
+// out, and lists with different entries never look the same.
+func letters(h *kit.History, ids []any) string {
+	numbers := h.Numbers(ids)
+	isLong := len(numbers) > maxSpelledOut
+	if isLong {
+		slices.Sort(numbers)
+	}
+
+	var runs []string
+	for len(numbers) > 0 {
+		length := 1
+		for isLong && length < len(numbers) && numbers[length] == numbers[0]+length {
+			length++
+		}
+
+		run := letter(numbers[0])
+		if length > 1 {
+			run += ".." + letter(numbers[length-1])
+		}
+		runs = append(runs, run)
+		numbers = numbers[length:]
+	}
+	return fmt.Sprint(runs)
 }

@@ -54,3 +54,26 @@ func TestReportsShowWholeInputs(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) { mustFailWith(t, test.test, test.want) })
 	}
 }
+
+// The two states differ only in the middle, which is what a report omits of a long value.
+func TestAReplayShowsWhatItHasChanged(t *testing.T) {
+	type till struct {
+		Header string
+		Total  int
+		Footer string
+	}
+
+	padding := strings.Repeat("x", 200)
+	kit := sim.ForStep(func(id int) int { return id }, func(before till, _ int) (till, int, bool) {
+		return till{padding, before.Total + 1, padding}, 0, true
+	})
+	kit.Input = rapid.Just(1)
+	kit.Log = func(state till) []int {
+		if state.Total == 0 {
+			return nil
+		}
+		return []int{1}
+	}
+
+	mustFailWith(t, kit.Test, `holds the identity of [^\n]*\n\s*The difference: body.Total was \d+, and is now \d+`)
+}

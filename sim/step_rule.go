@@ -193,7 +193,8 @@ func (k *StepKit[I, ID, B, O]) replay(_ *testing.T, inputs []I) string {
 				continue
 			}
 			if next, _, changed := k.step(s.body, input); changed {
-				return snapshot.Sprintf("the record %+v holds the identity of %+v, and a step with it made %+v", s.body, snapshot.Input(input), next)
+				return snapshot.Sprintf("the record %+v holds the identity of %+v, and a step with it made %+v", s.body, snapshot.Input(input), next) +
+					difference("body", s.body, next)
 			}
 		}
 	}

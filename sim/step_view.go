@@ -33,7 +33,7 @@ func (k *StepKit[I, ID, B, O]) oneRow(_ *testing.T, inputs []I) string {
 	rows := map[ID]any{}
 	for id, row := range k.Rows(k.body(inputs)) {
 		if other, ok := rows[id]; ok {
-			return snapshot.Sprintf("the rows %+v and %+v both have the identity %#v", other, row, id)
+			return snapshot.Sprintf("the rows %+v and %+v both have the identity %#v", other, row, id) + difference("row", other, row)
 		}
 		if !slices.ContainsFunc(inputs, func(input I) bool { return k.id(input) == id }) {
 			return snapshot.Sprintf("the row %+v has the identity %#v, which no input had", row, id)
