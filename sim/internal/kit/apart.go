@@ -17,9 +17,15 @@ func KeptApart(ctx context.Context, store *Store, keys []any) *Violation {
 			if s.writeUnlessRejected(ctx, []int{0, i + 1}) {
 				written = append(written, s)
 			}
-			if s.broken != nil {
-				return broke(Mangled, "for the key %q, %s", key, s.broken.Text)
+			if s.broken == nil {
+				continue
 			}
+
+			law := Mangled
+			if s.broken.Law == ViewReads || s.broken.Law == ListingWorks {
+				law = s.broken.Law
+			}
+			return broke(law, "for the key %q, %s", key, s.broken.Text)
 		}
 
 		for _, s := range written {

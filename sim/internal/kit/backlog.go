@@ -113,6 +113,7 @@ func (b *backlog) commit(ctx context.Context, ns []int) (err error) {
 	}
 	b.rows = append(b.rows, rows...)
 	b.inputs += len(ns)
+	b.store.longest.note(b.inputs)
 	return nil
 }
 

@@ -96,7 +96,10 @@ func (c *backlogCheck) undisturbed(b *backlog) *Violation {
 		return v
 	}
 	if err != nil {
-		why := firstLine(err) + "; if the store limits a request, split the rows or use projected.RowsChunked"
+		why := firstLine(err)
+		if !isViewError(err) {
+			why += "; if the store limits a request, split the rows or use projected.RowsChunked"
+		}
 		c.gaps = append(c.gaps, Gap{"many rows at once", why})
 	}
 	return b.checkOmitted(c.ctx, rowless)
@@ -126,10 +129,13 @@ func (c *backlogCheck) drainStrictly(b *backlog) error {
 		}
 
 		view, _ := b.view(c.ctx)
+		givesUp := stalled >= maxStall || failure.IsPermanent(err)
 		switch {
 		case len(view) > shown:
 			shown, stalled = len(view), 0
-		case stalled >= maxStall, failure.IsPermanent(err):
+		case givesUp && isViewError(err):
+			return unreadable(fmt.Sprintf("for a key with %d rows", len(b.rows)), err)
+		case givesUp:
 			return broke(Drains, "a record with %d rows stays pending, with %d rows in the view: %s", len(b.rows), shown, firstLine(err))
 		}
 

@@ -21,9 +21,8 @@ func (b *backlog) strict() bool { return b.store.RefuseRow != nil }
 func (b *backlog) isWhole(view []any) bool { return b.strict() || len(view) < writers*each }
 
 // view reads the view, also when ctx has ended.
-func (b *backlog) view(ctx context.Context) (ids []any, err error) {
-	defer failure.Recover(&err)
-	return b.store.View(context.WithoutCancel(ctx), b.key)
+func (b *backlog) view(ctx context.Context) ([]any, error) {
+	return b.store.readView(context.WithoutCancel(ctx), b.key)
 }
 
 // project makes one attempt, as a sweeper does. It returns nil if the record is not pending after it.

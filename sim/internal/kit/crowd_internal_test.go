@@ -66,7 +66,7 @@ func TestComplete(t *testing.T) {
 		{"not pending, and a row too few", holds("abc", "ab", false), nil, "a record that is not pending has a complete view: the record is not pending, but the view is [\"a\" \"b\"] and the log [\"a\" \"b\" \"c\"]"},
 		{"unreadable", holds("abc", "", true), func(s *Store) {
 			s.View = func(context.Context, any) ([]any, error) { return nil, errors.New("no") }
-		}, "an operation that nobody disturbs succeeds: the record and the view could not be read between two operations: no"},
+		}, "the view can be read at any moment: between two operations, Kit.View failed: no"},
 		{"a sweep that fails", holds("abc", "", true), sweeps(nil, errors.New("no")), "an operation that nobody disturbs succeeds: a sweep left 0 entries pending, although nobody else used the key: no"},
 		{"a sweep that leaves an entry", holds("abc", "", true), sweeps(map[any]error{"c": nil}, nil), "an operation that nobody disturbs succeeds: a sweep left 1 entries pending, although nobody else used the key: <nil>"},
 	}
@@ -95,7 +95,7 @@ func TestWatch(t *testing.T) {
 		{"a log that shrinks", []State{holds("ab", "a", true), holds("a", "a", true)}, nil, "a reader never sees the store go back: a reader read 2 entries in the log and 1 in the view, and after that only 1 and 1"},
 		{"a view that shrinks", []State{holds("abc", "ab", true), holds("abc", "a", true)}, nil, "a reader never sees the store go back: a reader read 3 entries in the log and 2 in the view, and after that only 3 and 1"},
 		{"not pending, and a view that lags", []State{holds("abc", "ax", false)}, nil, "a record that is not pending has a complete view: a reader read a record with 3 entries that was not pending, and after it a view with only 1 of them"},
-		{"a read that fails", []State{holds("a", "", true)}, errors.New("no"), "an operation that nobody disturbs succeeds: the record and the view could not be read while others wrote: no"},
+		{"a read that fails", []State{holds("a", "", true)}, errors.New("no"), "an operation that nobody disturbs succeeds: the record could not be read while others wrote: no"},
 	}
 	for _, test := range tests {
 		ctx, stop := context.WithCancel(t.Context())
@@ -128,6 +128,7 @@ func TestCrowds(t *testing.T) {
 	t.Parallel()
 	no := errors.New("no")
 	noReads := func(s *Store) { s.Read = func(context.Context, any) (any, error) { return nil, no } }
+	noViews := func(s *Store) { s.View = func(context.Context, any) ([]any, error) { return nil, no } }
 	noWrites := func(s *Store) { s.Write = func(context.Context, any, any, any) (any, error) { return nil, no } }
 	// So many projections of one record succeed, and the others fail with err, or a failure of the user's.
 	project := func(succeed int64, err error) func(*Store) {
@@ -148,7 +149,8 @@ func TestCrowds(t *testing.T) {
 		want  string
 	}{
 		{"increments", crowd.increments, noWrites, "acknowledged increments add up: a call failed while others wrote to the same key: fold: write K (attempts: 1, outcome unknown): no"},
-		{"readers", crowd.readers, noReads, "an operation that nobody disturbs succeeds: the record and the view could not be read while others wrote: no"},
+		{"readers", crowd.readers, noReads, "an operation that nobody disturbs succeeds: the record could not be read while others wrote: no"},
+		{"readers of the view", crowd.readers, noViews, "the view can be read at any moment: while others wrote, Kit.View failed: no"},
 		{"projections without a commit", crowd.projections, noWrites, "an operation that nobody disturbs succeeds: a commit failed: fold: write K (attempts: 1, outcome unknown): no"},
 		{"no projection", crowd.projections, project(0, nil), "one of many projections lands: of 8 projections of the same record 0 succeeded"},
 		{"two projections", crowd.projections, project(2, nil), "one of many projections lands: of 8 projections of the same record 2 succeeded"},

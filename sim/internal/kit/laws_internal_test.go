@@ -193,7 +193,7 @@ func TestListingLaws(t *testing.T) {
 		{"idle and listed", idle, letters("k"), nil, "a listing has only pending keys: the record of the key \"k\" is not pending, and the key is listed"},
 		{"parked", parked, nil, nil, ""},
 		{"parked and listed", parked, letters("k"), nil, "a listing has only pending keys: the record of the key \"k\" is parked, and the key is listed"},
-		{"no listing", idle, nil, errors.New("no"), "an operation that nobody disturbs succeeds: the pending keys could not be listed: no"},
+		{"no listing", idle, nil, errors.New("no"), "the pending keys can be listed: the pending keys could not be listed: no"},
 	}
 	for _, test := range tests {
 		store := &Store{PendingKeys: func(context.Context) iter.Seq2[any, error] {

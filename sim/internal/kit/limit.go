@@ -50,6 +50,7 @@ func (l Limit) fits(ctx context.Context, store *Store, key any) *Violation {
 	if err != nil {
 		return broke(Accepted, "a call that is just within the limit was not written and projected: %s", firstLine(err))
 	}
+	store.longest.note(len(answers))
 	return nil
 }
 

@@ -40,7 +40,8 @@ func (s *script) listMany() (err error) {
 
 	listed, err := s.store.listUntil(s.ctx, func(listed []any) bool { return len(without(keys, listed)) == 0 })
 	if err != nil {
-		return err
+		s.broke(ListingWorks, "%d pending keys could not be listed: %v", len(keys), err)
+		return nil
 	}
 	if missing := without(keys, listed); len(missing) > 0 {
 		s.broke(Pages, "%d keys are pending, and a listing had only %d of them", len(keys), len(keys)-len(missing))
@@ -57,7 +58,8 @@ func (s *script) listMany() (err error) {
 
 	listed, err = s.store.listUntil(s.ctx, func(listed []any) bool { return slices.Contains(listed, last) })
 	if err != nil {
-		return err
+		s.broke(ListingWorks, "the pending keys could not be listed: %v", err)
+		return nil
 	}
 	if !slices.Contains(listed, last) {
 		s.broke(Pages, "the key %q is pending, and was no longer listed when the %d keys before it had been projected", last, len(others))
