@@ -63,10 +63,10 @@ type workload struct {
 // batchTime returns the mean time of a batch that meets no other writer, with its view.
 func (w workload) batchTime() time.Duration { return w.Attempt + w.View }
 
-// perSecond returns the most inputs that a process gets. A pool's callers have one each in a turn of all processes.
+// perSecond returns the most inputs that a process gets. A pool's callers have one each in a cycle of all processes.
 func (w workload) perSecond() float64 {
-	turn := time.Duration(w.Processes)*w.Attempt + w.View
-	return w.Rate/w.batchTime().Seconds() + float64(w.Callers)/turn.Seconds()
+	cycle := time.Duration(w.Processes)*w.Attempt + w.View
+	return w.Rate/w.batchTime().Seconds() + float64(w.Callers)/cycle.Seconds()
 }
 
 func (w workload) advised() settings { return advise(w.Attempt, w.View, w.Processes, w.perSecond()) }
