@@ -60,7 +60,8 @@ type RetryAfter interface {
 
 // Divisible is an error of an operation with several inputs. It says whether nothing was written
 // and the operation may succeed with fewer inputs. It may also have a method Culprit() int, which
-// returns the index of the input at fault, or -1 if that is not known.
+// returns the index of the input at fault, or -1 if that is not known. The caller of an input that
+// fails alone is told that nothing was written only if the error also is or wraps a [NotWritten].
 type Divisible interface {
 	error
 	Divisible() bool

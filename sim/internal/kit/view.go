@@ -9,7 +9,7 @@ import (
 
 // ViewReads is broken by an error of the user's View, which says nothing about the fences.
 var ViewReads = Law{"the view can be read at any moment",
-	"Kit.View must return no IDs and no error for a key without a view, and must work while a projection runs and after one was interrupted. If the view is several objects, write each before any that refers to it. If the store rejects a key as invalid, set Kit.Key to values that it takes."}
+	"Kit.View must return no IDs and no error for a key without a view, and must work while a projection runs and after one was interrupted. If the view is several objects, write each before any that refers to it, and never replace one with an older version. If the store rejects a key as invalid, set Kit.Key to values that it takes."}
 
 // viewError is an error or a panic of the user's View.
 type viewError struct{ cause error }
