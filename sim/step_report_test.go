@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"errors"
+	"iter"
 	"strconv"
 	"strings"
 	"testing"
@@ -76,4 +77,30 @@ func TestAReplayShowsWhatItHasChanged(t *testing.T) {
 	}
 
 	mustFailWith(t, kit.Test, `holds the identity of [^\n]*\n\s*The difference: body.Total was \d+, and is now \d+`)
+}
+
+func TestTwoRowsOfOneEntryShowTheirDifference(t *testing.T) {
+	type line struct {
+		Header string
+		Copy   int
+		Footer string
+	}
+
+	kit := sim.ForStep(func(id int) int { return id }, func(booked bool, _ int) (bool, int, bool) { return true, 0, !booked })
+	kit.Input = rapid.Just(1)
+	kit.Log = func(booked bool) []int {
+		if !booked {
+			return nil
+		}
+		return []int{1}
+	}
+
+	padding := strings.Repeat("x", 200)
+	kit.Rows = sim.RowsOf(func(booked bool) iter.Seq2[int, line] {
+		return func(yield func(int, line) bool) {
+			_ = booked && yield(1, line{padding, 1, padding}) && yield(1, line{padding, 2, padding})
+		}
+	})
+
+	mustFailWith(t, kit.Test, `both have the identity 1\.\n\s*The difference: row.Copy was 1, and is now 2`)
 }
