@@ -82,6 +82,7 @@ func TestTheAdviceHoldsOnOtherLoads(t *testing.T) {
 		"16 callers each":   {Callers: 16},
 		"a pool and others": {Callers: 16, Work: briefWork, Rate: inputsPerAttempt},
 		"rare inputs":       {Rate: 0.1},
+		"ten per attempt":   {Rate: 10},
 		"16 per attempt":    {Rate: 16}, // With three processes, an outbox just keeps its default limits.
 		"a slower process":  {Rate: inputsPerAttempt, OthersFaster: 3},
 		"lost replies":      {Rate: inputsPerAttempt, LostReplies: 0.1},
@@ -101,6 +102,16 @@ func TestTheAdviceHoldsOnOtherLoads(t *testing.T) {
 			}
 		}
 	}
+}
+
+// An outbox needs a larger MaxRequest for this load, but the batcher needs no setting.
+func TestTheBatcherFailsNoCallWithLargeBatches(t *testing.T) {
+	t.Parallel()
+	skipIfShort(t)
+
+	r := advised(workload{Pipeline: anOutbox, Attempt: slowAttempt, Processes: 3, Rate: 70}, 150)
+	r.Contender = byHand
+	assert.Equal(t, percentFailed(t, r), 0)
 }
 
 // Instances with one input each batch nothing, and Linger only delays them.
