@@ -71,12 +71,12 @@ func readWholeJournal(b *bucket, ctx context.Context, key string) (journal, erro
 }
 
 // inTurn returns a projection that makes two writes.
-func inTurn(first, second journalProjection) journalProjection {
-	return func(b *bucket, ctx context.Context, key string, j journal) error {
-		if err := first(b, ctx, key, j); err != nil {
+func inTurn[S any](first, second func(*bucket, context.Context, string, S) error) func(*bucket, context.Context, string, S) error {
+	return func(b *bucket, ctx context.Context, key string, record S) error {
+		if err := first(b, ctx, key, record); err != nil {
 			return err
 		}
-		return partlyWritten(second(b, ctx, key, j))
+		return partlyWritten(second(b, ctx, key, record))
 	}
 }
 

@@ -20,14 +20,7 @@ const overtaking = "at_once:_a_late_projection_leaves_a_newer_view_as_it_is"
 type rosterProjection = func(*bucket, context.Context, string, roster) error
 
 // thenClear returns a projection that writes the view, clears the marker, and fails if either write does.
-func thenClear(writeView rosterProjection) rosterProjection {
-	return func(b *bucket, ctx context.Context, key string, r roster) error {
-		if err := writeView(b, ctx, key, r); err != nil {
-			return err
-		}
-		return partlyWritten(clearFlag(b, ctx, key, r))
-	}
-}
+func thenClear(writeView rosterProjection) rosterProjection { return inTurn(writeView, clearFlag) }
 
 // thenTryToClear returns a projection that succeeds once the view is written, even if the record has changed since.
 func thenTryToClear(writeView rosterProjection) rosterProjection {
