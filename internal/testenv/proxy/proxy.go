@@ -36,7 +36,12 @@ const (
 	Drop
 	// Cut loses the piece, and resets the connection on both sides.
 	Cut
+	// Halve forwards the first half of the piece, and makes a new piece of the rest. A very short piece passes whole.
+	Halve
 )
+
+// minHalved is the length of the shortest piece that Halve divides.
+const minHalved = 12
 
 // Fault is what happens to one request.
 type Fault int
@@ -246,20 +251,36 @@ func (p *Proxy) forward(l *link, who From, from, to net.Conn) {
 		if err != nil {
 			return
 		}
+		if !p.deliver(l, who, piece[:n], to) {
+			return
+		}
+	}
+}
+
+// deliver does to a piece what its verdict says, and reports whether the connection goes on.
+func (p *Proxy) deliver(l *link, who From, piece []byte, to net.Conn) bool {
+	for len(piece) > 0 {
 		p.frozen.RLock()
 		verdict, delay := p.hear(l, who)
 		p.frozen.RUnlock()
 		time.Sleep(delay)
-		switch verdict {
-		case Drop:
-			continue
-		case Cut:
-			return
+
+		n := len(piece)
+		switch {
+		case verdict == Drop:
+			return true
+		case verdict == Cut:
+			return false
+		case verdict == Halve && n >= minHalved:
+			n /= 2
 		}
+
 		if _, err := to.Write(piece[:n]); err != nil {
-			return
+			return false
 		}
+		piece = piece[n:]
 	}
+	return true
 }
 
 func (p *Proxy) hear(l *link, who From) (Verdict, time.Duration) {

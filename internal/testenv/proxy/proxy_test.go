@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -302,4 +303,25 @@ func wantNobody(t *testing.T, p *proxy.Proxy) {
 	if got, err := c.ask("anybody?"); err == nil {
 		t.Errorf("got %q, want the connection reset", got)
 	}
+}
+
+func TestAnOutageBeginsInsideAReply(t *testing.T) {
+	t.Parallel()
+	p, e := newProxy(t)
+
+	// The question and the first half of its echo pass.
+	outage := proxy.NewOutage(2, 2)
+	p.Judge(outage.Judge)
+	if got, err := dial(t, p).ask("a long question"); err == nil || !strings.HasPrefix("a long q", got) {
+		t.Errorf("got %q, %v, want at most half of the answer, and an error", got, err)
+	}
+	<-outage.Began()
+
+	if got, err := dial(t, p).ask("lost"); err == nil {
+		t.Errorf("got %q, want the connection reset", got)
+	}
+	wantAnswer(t, dial(t, p), "again")
+
+	assert.Equal(t, outage.Cuts(), 2)
+	assert.Equal(t, e.log(), "[a long question again]")
 }
