@@ -31,6 +31,11 @@ func newBucket() *bucket {
 	return &bucket{send: sendUnlessEnded, folders: map[string]map[string]item{}}
 }
 
+// handle returns another bucket with the same items. send must apply its requests through b.request, which has the lock.
+func (b *bucket) handle(send func(ctx context.Context, apply func()) error) *bucket {
+	return &bucket{send: send, folders: b.folders}
+}
+
 func sendUnlessEnded(ctx context.Context, apply func()) error {
 	if err := ctx.Err(); err != nil {
 		return err

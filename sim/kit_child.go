@@ -206,7 +206,7 @@ func (f faults) look(t *testing.T, name, dir string, witnesses ...*kit.Witness) 
 		store := f.child.Open(t, dir)
 		for _, w := range witnesses {
 			if v := w.Check(t.Context(), store); v != nil {
-				fail(t, v)
+				f.fail(t, v)
 				return
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
@@ -25,16 +26,22 @@ type dropping struct {
 	inCommit bool // The next commit drops them instead.
 	locks    bool // The store consults its context under a lock.
 	embedded bool // The store ignores its context.
+	latency  time.Duration
 
 	rowsFirst, ignoresFound, dropsWaiting, clearsUnfenced, putsExtra bool
+	// These hide the error of a lost connection.
+	readHides, lookUpHides, lookUpInvents bool
 }
 
-func (dropping) read(b *bucket, ctx context.Context, key string) (shortRoster, error) {
+func (d dropping) read(b *bucket, ctx context.Context, key string) (shortRoster, error) {
 	r, err := readRoster(b, ctx, key)
+	if d.readHides {
+		err = endedContext(ctx)
+	}
 	return shortRoster{roster: r}, err
 }
 
-func (d dropping) readFor(b *bucket, ctx context.Context, key string, _ []string) (shortRoster, error) {
+func (d dropping) readFor(b *bucket, ctx context.Context, key string, names []string) (shortRoster, error) {
 	if d.rowsFirst {
 		found, rowsErr := readRows(b, ctx, key)
 		r, err := readRoster(b, ctx, key)
@@ -43,6 +50,12 @@ func (d dropping) readFor(b *bucket, ctx context.Context, key string, _ []string
 
 	r, err := readRoster(b, ctx, key)
 	found, rowsErr := readRows(b, ctx, key)
+	if rowsErr != nil && d.lookUpInvents {
+		found = names
+	}
+	if d.lookUpHides || d.lookUpInvents {
+		rowsErr = endedContext(ctx)
+	}
 	return shortRoster{r, found}, errors.Join(err, rowsErr)
 }
 
@@ -91,6 +104,9 @@ func (d dropping) open(*testing.T) *bucket {
 			apply()
 			return nil
 		}
+	}
+	if d.latency > 0 {
+		b.send = sendAfter(d.latency)
 	}
 	if d.locks {
 		var mu sync.Mutex

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 	"strings"
@@ -28,14 +29,22 @@ var errUnused = errors.New("no call met a fault: does Kit.Server.Dial use the ad
 
 func (f faults) losses(t *testing.T) error {
 	w := f.wire(t)
-	if v := w.Harm(t.Context()); v != nil {
-		fail(t, v)
-		return nil
+
+	// Interrupt comes first, because it can name the function that has hidden an error.
+	for _, try := range []func(context.Context) *kit.Violation{w.Interrupt, w.Harm} {
+		if v := try(t.Context()); v != nil {
+			f.fail(t, v)
+			return nil
+		}
 	}
+
 	t.Logf("sim: of %d calls with a fault, %d failed with an unknown outcome, %d failed and certainly wrote nothing, and %d wrote",
 		w.Faults, w.Unknown, w.Definite, w.Landed)
 	if w.Unknown+w.Definite == 0 || !w.Proxy.Used() { // Some may fail without a fault, because they are cut short.
 		return errUnused
+	}
+	if len(w.Unfinished) > 0 {
+		return errors.New("tried in part: there was no time for a cut at every request of " + strings.Join(w.Unfinished, ", "))
 	}
 	return nil
 }
@@ -43,7 +52,7 @@ func (f faults) losses(t *testing.T) error {
 func (f faults) cuts(t *testing.T) error {
 	w, witness := f.wire(t), kit.NewWitness(f.newKey)
 	if v := w.Cut(t.Context(), witness, rand.New(rand.NewPCG(f.seed, 3))); v != nil {
-		fail(t, v)
+		f.fail(t, v)
 		return nil
 	}
 	if w.Cuts == 0 {
@@ -57,7 +66,7 @@ func (f faults) serverKills(t *testing.T) error {
 	store, kill, restart := f.server.Start(t)
 	witness := kit.NewWitness(f.newKey)
 	if v := kit.Kills(t.Context(), store, witness, kill, restart); v != nil {
-		fail(t, v)
+		f.fail(t, v)
 	}
 	t.Logf("sim: %d acknowledgements over 3 kills of the server", witness.Acks())
 	return nil

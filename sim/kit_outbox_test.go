@@ -268,7 +268,7 @@ func TestMistakesInFiveRequestsAreNamed(t *testing.T) {
 		insertReturnsNil:      "returned 0 errors for 1 rows",
 		insertOnlyNew:         "a row that is present is a success",
 		insertCutsOff:         "for which Insert returned no error",
-		insertHidesErrors:     "after an Insert whose context had ended",
+		insertHidesErrors:     "Table.Insert has hidden an error: after an Insert whose context had ended",
 		findCutsOff:           "Table.Find of 100 IDs lacks the row",
 		findDropsField:        "a duplicate would get a wrong result",
 		findIgnoresKey:        "that input would be dropped",
@@ -309,4 +309,13 @@ func TestPlayFindsATableThatDropsInputs(t *testing.T) {
 			t.Errorf("with the mistake %q, got:\n%v", mistake, history)
 		}
 	}
+}
+
+func TestAReportOfThePipelineNamesTheMethodsOfATable(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(isFailing) != "" {
+		testFiveRequests(t, swapDropsFlag, outbox.Config{})
+		return
+	}
+	mustGoRedSaying(t, "every_pending_key_is_listed", "a commit is Table.Swap")
 }

@@ -38,6 +38,22 @@ func mustGoRed(t *testing.T, test, part, law, variable string) {
 	}
 }
 
+// runPart runs one subtest of the kit in another process.
+func runPart(t *testing.T, part string) (said string, err error) {
+	t.Helper()
+	return elsewhere(t, strings.ReplaceAll(t.Name(), "/", "$/^"), part, isFailing+"=yes")
+}
+
+// mustGoRedSaying is runPart for a part that must fail, with all of want in its report.
+func mustGoRedSaying(t *testing.T, part string, want ...string) {
+	t.Helper()
+	said, err := runPart(t, part)
+	if err == nil {
+		t.Fatalf("the kit has passed the store:\n%s", said)
+	}
+	assert.Contains(t, said, want...)
+}
+
 // mustReport runs a test, or a part of it, that must pass. What it writes must match all of want, and is returned.
 func mustReport(t *testing.T, test, part, variable string, want ...string) string {
 	t.Helper()

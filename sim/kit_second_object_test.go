@@ -11,7 +11,6 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/schedule"
 )
 
 // overtaking is the name of the subtest that lets a newer projection overtake an older one.
@@ -107,14 +106,6 @@ func sendOnOneConnection() func(context.Context, func()) error {
 	}
 }
 
-func sendWithLatency(ctx context.Context, apply func()) error {
-	if err := schedule.Sleep(ctx, 10*time.Microsecond); err != nil {
-		return err
-	}
-	apply()
-	return nil
-}
-
 // secondObject is a store whose record has a marker, and whose view is written by a request of its own.
 type secondObject struct {
 	variant
@@ -160,7 +151,7 @@ func TestCorrectSecondObjectsPass(t *testing.T) {
 	for name, store := range map[string]secondObject{
 		"a conflict is a failure":     {variant: variant{project: projectWhole}},
 		"a conflict is no failure":    {variant: variant{project: thenTryToClear(writeWholeUntilCurrent)}, checkpointed: true},
-		"requests have latency":       {variant: variant{project: projectWhole, send: sendWithLatency}},
+		"requests have latency":       {variant: variant{project: projectWhole, send: sendAfter(10 * time.Microsecond)}},
 		"requests watch the context":  {variant: variant{project: projectWhole, send: sendAndWatch}},
 		"requests share a connection": {variant: variant{project: projectWhole, send: sendOnOneConnection()}},
 		"a lock is the condition":     {variant: variant{project: underLock(thenClear(overwriteOlderView))}},

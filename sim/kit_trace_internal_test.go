@@ -81,6 +81,8 @@ func (e *recorder) Failed() bool               { return e.failed }
 func (e *recorder) Impatient() <-chan struct{} { return nil }
 func (e *recorder) Broken(v *kit.Violation)    { e.failed, e.all[e.name] = true, v }
 
+func (e *recorder) ThenInRealTime(check func(kit.T, *kit.Store)) { check(e, e.open()) }
+
 func (e *recorder) Run(name string, check func(kit.T, *kit.Store)) {
 	check(&recorder{e.T, e.open, false, e.all, name}, e.open())
 }

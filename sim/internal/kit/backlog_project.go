@@ -39,6 +39,10 @@ func (b *backlog) project(ctx context.Context, law Law) (err error) {
 		err = b.projectRows(ctx, law, record)
 	}
 
+	if ctx.Err() != nil {
+		b.store.awaitRecovery(ctx, b.key)
+	}
+
 	// Even an attempt that has failed may have cleared the marker.
 	record, readErr := b.store.ReadFor(context.WithoutCancel(ctx), b.key, nil)
 	switch {
@@ -121,6 +125,9 @@ func (b *backlog) put(ctx context.Context, law Law, record any, ids []any) error
 	}
 	op := b.store.putOp(b.key, record, ids)
 	putErr := run(ctx, op)
+	if ctx.Err() != nil {
+		b.store.awaitRecovery(ctx, b.key)
+	}
 	after, err := b.view(ctx)
 	if err != nil {
 		return err

@@ -25,6 +25,16 @@ type overlap func(older func(context.Context), newer func())
 // that it consults its context, and a newer one overtakes it. That fails on a store that ignores its context or is slow, so
 // they also race.
 func (c crowd) overtakenProjections() *Violation {
+	if v := c.heldUpProjections(); v != nil {
+		return v
+	}
+	return c.raceProjections()
+}
+
+// heldUpProjections plays each scene in which an older projection is held up.
+func (c crowd) heldUpProjections() *Violation {
+	c.store = c.store.lookingUp(2)
+
 	vainHoldUps := maxVainHoldUps
 	if c.store.Checkpointed {
 		vainHoldUps = maxHoldUps // Its user has declared the kind of store that can have this mistake.
@@ -33,12 +43,10 @@ func (c crowd) overtakenProjections() *Violation {
 		return v
 	}
 
-	if c.store.Rows == nil {
-		if v := c.holdUpProjections(crowd.overlapCall, maxVainHoldUps); v != nil {
-			return v
-		}
+	if c.store.Rows != nil {
+		return nil
 	}
-	return c.raceProjections()
+	return c.holdUpProjections(crowd.overlapCall, maxVainHoldUps)
 }
 
 // holdUpProjections plays a scene on new keys, and holds up its older projection at a later point each time.
@@ -52,7 +60,7 @@ func (c crowd) holdUpProjections(scene func(crowd, overlap) *Violation, vainHold
 		if gaveUp {
 			vainHoldUps--
 		}
-		if v != nil || !held || vainHoldUps == 0 {
+		if v != nil || !held || vainHoldUps == 0 || c.holdUps.timeIsUp() {
 			return v
 		}
 	}
@@ -87,8 +95,10 @@ func (c crowd) raceProjections() *Violation {
 	return nil
 }
 
-func (c crowd) onNewKey() crowd {
-	c.key = c.store.NewKey()
+func (c crowd) onNewKey() crowd { return c.on(c.store.NewKey()) }
+
+func (c crowd) on(key any) crowd {
+	c.key = key
 	return c
 }
 
@@ -164,10 +174,17 @@ func (c crowd) commitAndRead(n int) (any, *Violation) {
 // completeOverlap checks the key at the end of a scene. With a marker it does not list the pending keys, because a listing
 // may take long or lag, and there are dozens of scenes.
 func (c crowd) completeOverlap(entries int) *Violation {
-	if c.store.Checkpointed {
-		return c.complete(entries)
+	if !c.store.Checkpointed || c.holdUps.repeats() {
+		return c.completeAfter((*session).resume, entries)
 	}
-	return c.completeAfter((*session).resume, entries)
+
+	return c.completeAfter(func(s *session, ctx context.Context) {
+		s.resume(ctx)
+
+		began := time.Now()
+		s.checkIndex(ctx)
+		c.holdUps.listing += time.Since(began)
+	}, entries)
 }
 
 // lastWriteOf returns the part of the projection of record that could undo a newer one. It puts the rows at once, so that

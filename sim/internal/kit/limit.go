@@ -23,6 +23,7 @@ func (l Limit) Check(ctx context.Context, store *Store) *Violation {
 	}
 	s := newSession(store)
 	answers, err := store.Submit(ctx, s.key, l.Over(s.key))
+	store.awaitRecovery(ctx, s.key) // A server may close the connection of a request that is too large.
 	s.look(ctx)
 	switch {
 	case s.broken != nil:

@@ -68,6 +68,8 @@ func (c crowd) linear() *Violation {
 			h.access(c, client, n, random)
 		}
 	})
+	c.store.awaitRecovery(c.ctx, c.key) // Later subtests may get the same client.
+
 	if !porcupine.CheckOperations(register, h.calls) {
 		return broke(Linear, "no order of the %d reads and commits of one key explains what they returned", len(h.calls))
 	}

@@ -11,7 +11,7 @@ import (
 // Why a commit could not be overtaken.
 const (
 	ignoresContext = "needs requests that use the context which they are given"
-	rivalWasLate   = "a second writer was blocked or too slow: if each handle has a lock, set SecondHandle"
+	rivalWasLate   = "a second writer was blocked or too slow: if each handle has a lock, and several processes may use the store, set SecondHandle"
 	behindTimeout  = "requests that share one context with a timeout cannot be told apart"
 	requestFailed  = "a request failed"
 )

@@ -410,6 +410,9 @@ func (r *recorder) Run(name string, check func(kit.T, *kit.Store)) {
 	r.failed = r.failed || sub.failed
 }
 
+// ThenInRealTime does nothing, because these stores have no latency.
+func (r *recorder) ThenInRealTime(func(kit.T, *kit.Store)) {}
+
 func (r *recorder) laws() (names []string) {
 	for _, vs := range r.all {
 		for _, v := range vs {

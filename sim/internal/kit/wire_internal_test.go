@@ -349,7 +349,7 @@ func TestALostReadIsNoAbsentKey(t *testing.T) {
 		record, _ := read(ctx, key)
 		return record, nil
 	}
-	if v := w.Harm(t.Context()); v == nil || v.Law != ReadFails {
+	if v := w.Interrupt(t.Context()); v == nil || v.Law != ReadFails {
 		t.Errorf("got %v, want the law %q", v, ReadFails.Name)
 	}
 }

@@ -211,6 +211,7 @@ func (c *atomicChecks[Row]) checkCancelled(ctx context.Context, key string) erro
 	}
 
 	c.send(cancelled(ctx), a)
+	awaitRecovery(ctx, c.table, key)
 	if a.err != nil {
 		return nil
 	}

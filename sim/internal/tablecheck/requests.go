@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/schedule"
+	"github.com/goferry/goferry/sim/internal/kit"
 )
 
 // tableChecks checks the requests of an [outbox.Table] one by one, so that a failure can name the request. They
@@ -65,6 +66,7 @@ func (c tableChecks[Row]) checkRecords(ctx context.Context, table outbox.Table[R
 	if _, token, err := table.Get(cancelled(ctx), key); token == "" && err == nil {
 		return errors.New("Table.Get returned no record when its context had ended, and no error: an error does not mean absence")
 	}
+	awaitRecovery(ctx, table, key)
 
 	if left, err := c.write.Provide(table).Resume(ctx, key); err != nil || len(left) > 0 {
 		return fmt.Errorf("Table.Insert and Swap did not project one row: %w", cmp.Or(err, left[id]))
@@ -110,6 +112,7 @@ func (c tableChecks[Row]) checkRows(ctx context.Context, table outbox.Table[Row]
 	if rows, err := table.Find(cancelled(ctx), key, slices.Clone(request)); err == nil && len(rows) < len(request) {
 		return errors.New("Table.Find omitted rows when its context had ended, and returned no error: their duplicates would be applied again")
 	}
+	awaitRecovery(ctx, table, key)
 
 	return cmp.Or(
 		c.checkFind(ctx, table, key, request, request),
@@ -122,10 +125,15 @@ func (c tableChecks[Row]) checkRows(ctx context.Context, table outbox.Table[Row]
 // checkFailedInsert checks that an Insert whose context has ended returns an error, unless it writes the row.
 func (c tableChecks[Row]) checkFailedInsert(ctx context.Context, table outbox.Table[Row], key, id string) error {
 	errs := table.Insert(cancelled(ctx), key, []outbox.Entry[Row]{{ID: id, Row: c.row(id)}})
+	awaitRecovery(ctx, table, key)
 	if len(errs) != 1 || errs[0] != nil {
 		return nil // A pipeline takes a wrong number of errors for a failure.
 	}
 
+	if rows, err := table.Find(ctx, key, []string{id}); err == nil && len(rows) == 0 {
+		return errors.New("Table.Insert has hidden an error: after an Insert whose context had ended, and which returned none, the row is absent.\n" +
+			`Likely cause: a failure that the table, or a library below it, takes for "exists"`)
+	}
 	if err := c.checkFind(ctx, table, key, []string{id}, []string{id}); err != nil {
 		return fmt.Errorf("after an Insert whose context had ended: %w", err)
 	}
@@ -194,6 +202,15 @@ func cancelled(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	cancel()
 	return ctx
+}
+
+// awaitRecovery returns when the table answers again. A request whose context has ended may cost a client its connection.
+// If that takes too long, the caller's next request reports it.
+func awaitRecovery[Row any](ctx context.Context, table outbox.Table[Row], key string) {
+	_ = kit.Insist(ctx, func() error {
+		_, _, err := table.Get(ctx, key)
+		return err
+	})
 }
 
 func errorText(err error) string {

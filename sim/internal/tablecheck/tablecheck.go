@@ -106,6 +106,9 @@ func (c Checks[Row]) runAtomic(ctx context.Context, names nameChecks[Row]) ([]ki
 // IsAtomic reports whether table is a result of [outbox.Atomic].
 func IsAtomic[Row any](table outbox.Table[Row]) bool { return atomicCommitOf(table) != nil }
 
+// RowText returns what a table must keep of a row, in a form that can be compared.
+func RowText[Row any](row Row) string { return jsonOf(row) }
+
 // View returns the default of sim.Kit.View for a table that implements Find. It lists those IDs in the state of a key
 // that have a row. write and config are as in [Checks].
 func View[Row any](

@@ -1,0 +1,187 @@
+package kit
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/goferry/goferry/internal/testenv/proxy"
+)
+
+// maxInterrupting is the time for the cuts of all probes. Each gets at most limit.
+const maxInterrupting = time.Minute
+
+// outageLengths are the numbers of cuts in a row that one point of a function gets, for as long as the function succeeds.
+// An outage must outlast the driver's retries of one request, and spare the next request, whose error would hide a lie.
+var outageLengths = []int{1, 2, 3, 4, 5, 8, 16}
+
+// Interrupt runs every probe with a cut of the connection at the function's first request, then at several points of the
+// reply, then at its second request, and so on. Unlike Expire, this reaches the error handling of a store that ignores its
+// context or treats that error apart, and it lets the requests after the failed one succeed.
+func (w *Wire) Interrupt(ctx context.Context) *Violation {
+	i := &interruption{w: w}
+	defer i.projectAll()
+
+	end := time.Now().Add(maxInterrupting)
+	for _, p := range newProber(w.Far, w.Near).networkProbes() {
+		deadline := time.Now().Add(min(limit, time.Until(end)))
+
+		finished := false
+		v := contained(func() (v *Violation) {
+			finished, v = i.cutEverywhere(ctx, p, deadline)
+			return v
+		})
+		if v != nil {
+			return v
+		}
+
+		if !finished && !slices.Contains(w.Unfinished, p.name) {
+			w.Unfinished = append(w.Unfinished, p.name)
+		}
+	}
+	return nil
+}
+
+// interruption is the state of [Wire.Interrupt].
+type interruption struct {
+	w    *Wire
+	keys []any // Those that were used.
+}
+
+// cutResult is what has become of one call of a probe.
+type cutResult int
+
+const (
+	// callMissed means that the function has returned before the point of the cut.
+	callMissed cutResult = iota
+	// callEnded means that a longer outage would make no difference.
+	callEnded
+	// callOutlasted means that the function has met every cut and succeeded, so its driver may have retried.
+	callOutlasted
+	// callTimedOut means that the function was still running a second after the first cut.
+	callTimedOut
+	// callHangs means that the function has not returned at all.
+	callHangs
+)
+
+// cutEverywhere reports whether it has tried every point of a probe by the deadline.
+func (i *interruption) cutEverywhere(ctx context.Context, p probe, deadline time.Time) (finished bool, v *Violation) {
+	lengths := outageLengths
+	for pieces := 0; ; pieces++ {
+		var result cutResult
+		for _, length := range lengths {
+			if !time.Now().Before(deadline) {
+				return false, nil
+			}
+
+			result, v = i.cutOnce(ctx, p, pieces, length)
+			if v != nil {
+				return false, v
+			}
+			if result != callOutlasted {
+				break
+			}
+		}
+
+		switch result {
+		case callMissed:
+			return true, nil
+		case callHangs:
+			return false, nil
+		case callOutlasted, callTimedOut:
+			lengths = outageLengths[:1] // The driver does not give up, and waiting for it again would show nothing.
+		}
+	}
+}
+
+// cutOnce runs a probe on a new key, during an outage that begins after so many pieces.
+func (i *interruption) cutOnce(ctx context.Context, p probe, pieces, length int) (cutResult, *Violation) {
+	key := i.w.Far.NewKey()
+	i.keys = append(i.keys, key)
+
+	// This also opens a connection and prepares its statements, so that each call has the same pieces.
+	next, err := p.prepare(ctx, key)
+	if err != nil {
+		return callEnded, broke(GoesOn, "a call failed, although there was no fault on its connections: %v", err)
+	}
+	if next == nil {
+		return callMissed, nil
+	}
+
+	outage := proxy.NewOutage(pieces, length)
+	timedOut, err := i.during(ctx, outage, next.call)
+	if errors.Is(err, errHangs) {
+		return callHangs, nil // Harm says whether it may take so long.
+	}
+
+	v := violationIn(err)
+	if v == nil {
+		i.w.Far.awaitRecovery(ctx, key)
+		v = next.check(ctx, err)
+	}
+
+	switch {
+	case v != nil:
+		v.Text = "when its connection was cut, " + v.Text
+		return callEnded, v
+	case timedOut:
+		return callTimedOut, nil
+	case outage.Cuts() == 0:
+		return callMissed, nil
+	case err == nil && outage.Cuts() == length:
+		return callOutlasted, nil
+	}
+	return callEnded, nil
+}
+
+// during makes a call during an outage. The call's context ends soon after the first cut, and not before, because the
+// requests of a slow store may take long to get there. A panic is returned as a *Violation.
+func (i *interruption) during(ctx context.Context, outage *proxy.Outage, call func(context.Context) error) (timedOut bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+
+	i.w.Proxy.Judge(outage.Judge)
+	defer i.w.Proxy.Judge(nil)
+
+	answer := make(chan error, 1)
+	go func() {
+		var err error
+		if v := contained(func() *Violation { err = call(ctx); return nil }); v != nil {
+			err = v
+		}
+		answer <- err
+	}()
+
+	select {
+	case err := <-answer:
+		return false, err
+	case <-outage.Began():
+	case <-ctx.Done():
+	}
+
+	select {
+	case err := <-answer:
+		return false, err
+	case <-time.After(wait):
+		cancel()
+	}
+
+	select {
+	case err := <-answer:
+		return true, err
+	case <-time.After(limit):
+		return true, errHangs
+	}
+}
+
+// projectAll only keeps later listings short. It comes last, because a transaction that was cut off may keep a lock for a while.
+func (i *interruption) projectAll() {
+	deadline := time.Now().Add(limit)
+	for _, key := range i.keys {
+		if time.Now().After(deadline) {
+			return
+		}
+		_ = within(func(ctx context.Context) error { _, err := i.w.Near.Resume(Direct, never, ctx, key); return err })
+	}
+}

@@ -1,0 +1,58 @@
+package kit
+
+import (
+	"context"
+	"iter"
+	"time"
+)
+
+// A sound client may fail for a while after the test has ended its contexts or cut its connections. The pool of go-redis, for
+// one, refuses all requests after many dials have timed out. So no check takes an error for the store's fault right after that.
+
+// awaitRecovery returns when key can be read again, even if ctx has ended. If that takes too long, it leaves the report
+// to the caller's next request.
+func (s *Store) awaitRecovery(ctx context.Context, key any) {
+	_, _ = insistent(s).ReadFor(context.WithoutCancel(ctx), key, firstInputs[:1])
+}
+
+// insistent returns store with reads that are repeated when they fail, because a connection may
+// have been lost.
+func insistent(store *Store) *Store {
+	s := *store
+	s.Read = func(ctx context.Context, key any) (record any, err error) {
+		err = Insist(ctx, func() (err error) { record, err = store.Read(ctx, key); return err })
+		return record, err
+	}
+	s.ReadFor = func(ctx context.Context, key any, ns []int) (record any, err error) {
+		err = Insist(ctx, func() (err error) { record, err = store.ReadFor(ctx, key, ns); return err })
+		return record, err
+	}
+	s.View = func(ctx context.Context, key any) (view []any, err error) {
+		err = Insist(ctx, func() (err error) { view, err = store.View(ctx, key); return err })
+		return view, err
+	}
+	s.PendingKeys = func(ctx context.Context) iter.Seq2[any, error] {
+		var keys []any
+		err := Insist(ctx, func() (err error) { keys, err = collect(store.PendingKeys(ctx)); return err })
+		return func(yield func(any, error) bool) {
+			for _, key := range keys {
+				if !yield(key, nil) {
+					return
+				}
+			}
+			if err != nil {
+				yield(nil, err)
+			}
+		}
+	}
+	return &s
+}
+
+// Insist repeats a request until it succeeds, ctx ends, or a client has had enough time to reconnect.
+func Insist(ctx context.Context, request func() error) error {
+	err := request()
+	for deadline := time.Now().Add(limit); err != nil && ctx.Err() == nil && time.Now().Before(deadline); err = request() {
+		pause(ctx)
+	}
+	return err
+}
