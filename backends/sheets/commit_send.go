@@ -53,7 +53,7 @@ func (q *Queue) makeRoom(ctx context.Context, st *state) (*state, error) {
 	}
 	next := *st
 	next.fence = rolled
-	protector{queue: q, st: &next, rolled: true}.run(ctx)
+	protector{queue: q, st: &next, rolled: true, wrote: new(bool)}.run(ctx)
 	return &next, nil
 }
 

@@ -22,6 +22,7 @@ const (
 	CodeInvalidTask Code = "invalid_task"
 	// CodeSchemaDrift: the table cannot be written safely, because of its headers, its versions, a
 	// cell's type, or two rows with the same key. Not retried: repair the table, then call [Queue.Reset].
+	// For the header of a visible sheet, see [ErrVisibleHeader].
 	CodeSchemaDrift Code = "schema_drift"
 	// CodeConflict, for a transaction: an insert's key exists, or the row of an update or delete is
 	// missing or at another version. Not retried: read again, and submit a new transaction.
@@ -82,6 +83,17 @@ const (
 	// Detail names the remedy or the service's reason.
 	CodeConfiguration Code = "configuration"
 )
+
+// ErrVisibleHeader is the cause of an error of [Queue.Initialize] if the setup is complete, but people have moved or
+// damaged the header of a visible sheet. Reads and writes work. Syncs of that sheet fail, so none of its edits are
+// imported, until the header is corrected. [Queue.Run] then catches up without a restart.
+//
+// A server should log the error and go on. A job that ends with a sync should return it, or each of its retries would
+// write and then fail. The error has [CodeSchemaDrift], and names the first such sheet and its row.
+//
+// An adoption, a new column and a change of [Table].Edits need the header, so their errors do not have this cause.
+// Neither have those of a sync.
+var ErrVisibleHeader = errors.New("sheets: only syncs of this sheet fail, until its header is corrected")
 
 // Error is the error of this package. It names what is wrong, but holds no payload and no key
 // value.

@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -19,6 +20,9 @@ import (
 // If a table already has a visible sheet, its rows are imported once, including those that users
 // add before the import ends. Rows that are deleted later do not come back. All rows are checked
 // first: an error with [CodeSchemaDrift] lists the cells to correct.
+//
+// If people have damaged the header of a table that is already set up, for example with a title above it, Initialize
+// does all its other work and then returns an error that wraps [ErrVisibleHeader]. A server should log that and go on.
 //
 // A queue written by other software is adopted: Initialize adds the missing columns and
 // fingerprints, and redacts the payloads of completed transactions.
@@ -48,18 +52,44 @@ func (q *Queue) Initialize(ctx context.Context) error {
 	if err := q.turnOf(ctx, wrote, q.tidyRows); err != nil {
 		return err
 	}
+
+	var damagedHeader error
 	for _, t := range q.config.Tables {
-		adoption := new(adoption)
-		for done := false; !done; {
-			err := q.turnOf(ctx, wrote, func(ctx context.Context) (err error) {
-				done, err = q.setUp(ctx, t, adoption)
-				return err
-			})
-			if err != nil {
-				return err
-			}
+		err := q.setUpTable(ctx, t, wrote)
+		if errors.Is(err, ErrVisibleHeader) {
+			damagedHeader = cmp.Or(damagedHeader, err)
+		} else if err != nil {
+			return err
 		}
 	}
+
+	// Callers go on after ErrVisibleHeader, so any other failure takes precedence.
+	if err := q.finishSetup(ctx, wrote); err != nil {
+		return err
+	}
+	if damagedHeader != nil {
+		return errorAfter(damagedHeader, *wrote)
+	}
+	return nil
+}
+
+// setUpTable repeats [Queue.setUp] until the table is ready. Each step takes a turn of its own.
+func (q *Queue) setUpTable(ctx context.Context, t Table, wrote *bool) error {
+	adoption := new(adoption)
+	for done := false; !done; {
+		err := q.turnOf(ctx, wrote, func(ctx context.Context) (err error) {
+			done, err = q.setUp(ctx, t, adoption)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finishSetup does the steps of [Queue.Initialize] that come after the tables. It sets wrote if it writes.
+func (q *Queue) finishSetup(ctx context.Context, wrote *bool) error {
 	var st *state
 	err := q.turnOf(ctx, wrote, func(ctx context.Context) (err error) {
 		st, err = q.storeSettings(ctx)
@@ -68,9 +98,11 @@ func (q *Queue) Initialize(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	protector{queue: q, st: st}.run(ctx)
-	if err := q.turnOf(ctx, new(true), q.testFence); err != nil { // The protector may have written.
-		return err
+
+	protector{queue: q, st: st, wrote: wrote}.run(ctx)
+
+	if err := q.turnOf(ctx, wrote, q.testFence); err != nil {
+		return errorAfter(err, true) // The service may have applied the repeated commit.
 	}
 	if err := q.renewPositions(ctx, q.turnOf); err != nil {
 		return errorAfter(err, true)

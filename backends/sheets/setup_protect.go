@@ -21,7 +21,8 @@ import (
 type protector struct {
 	queue  *Queue
 	st     *state
-	rolled bool // the fence has just moved to a new sheet, and only that one needs protection
+	rolled bool  // the fence has just moved to a new sheet, and only that one needs protection
+	wrote  *bool // set to true when a batch is sent
 }
 
 // protectTimeout bounds how long protection delays the operation that needs it.
@@ -110,6 +111,8 @@ func (p protector) apply(ctx context.Context, policy grid.Protection, tabs []*gr
 	if len(requests) == 0 {
 		return nil
 	}
+
+	*p.wrote = true
 	_, err := p.queue.client.Batch(ctx, requests)
 	return err
 }
