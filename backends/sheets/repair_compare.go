@@ -16,8 +16,6 @@ import (
 // maxRowFindings is how many rows of one visible sheet are listed.
 const maxRowFindings = 20
 
-const cureDisplacedHeader = "delete the rows above the header"
-
 // compare reports where a visible sheet differs from its table. Rows that only wait for a sync are
 // no finding. pair has what the examination has read already.
 func (e *examination) compare(ctx context.Context, sheets sheetMapping, key string, pair sheetPair) (err error) {
@@ -35,7 +33,7 @@ func (e *examination) compare(ctx context.Context, sheets sheetMapping, key stri
 	}
 	visible := newTable(tableRef{keyHeader: key, visible: true}, pair.visible)
 	if drift, ok := errors.AsType[*Error](usable(visible.tab, key, sheets.Columns...)); ok {
-		e.find(title, drift.Row, drift.Detail, cureDisplacedHeader)
+		e.find(title, drift.Row, drift.Detail, headerCure(drift, visible.tab, key, sheets.Columns))
 		return nil
 	}
 	if drift := visibleDrift(visible.tab, sheets.Columns); drift != "" {

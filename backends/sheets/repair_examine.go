@@ -254,14 +254,29 @@ func (e *examination) visible(ctx context.Context, sheets sheetMapping, key stri
 	if err != nil {
 		return err
 	}
-	if drift, ok := errors.AsType[*Error](e.queue.checkHeader(ctx, view.Tabs[shown.Title], key, sheets.Columns)); ok {
-		cure := "write the header again, in any column, or delete the sheet: SyncProjection recreates it"
-		if drift.Row > 1 {
-			cure = cureDisplacedHeader
-		}
-		e.find(shown.Title, drift.Row, drift.Detail, cure)
+	firstRow := view.Tabs[shown.Title]
+	if drift, ok := errors.AsType[*Error](e.queue.checkHeader(ctx, firstRow, key, sheets.Columns)); ok {
+		e.find(shown.Title, drift.Row, drift.Detail, headerCure(drift, firstRow, key, sheets.Columns))
 	}
 	return nil
+}
+
+// headerCure says how to correct a visible sheet that [usable] has refused with drift. If its first row is blank,
+// tab must show the other rows too.
+func headerCure(drift *Error, tab *grid.Tab, key string, columns []string) string {
+	hasNoHeader := tab.Width(1) == 0 && displacedHeader(tab, key, columns) == 0
+	repeatsHeader := visibleDrift(tab, nil, union(columns, []string{key})...) != ""
+
+	switch {
+	case hasNoHeader:
+		return "write the header into row 1, or delete the sheet: SyncProjection recreates it"
+	case drift.Row > 1:
+		return "delete the rows above the header"
+	case repeatsHeader:
+		return "of the two columns with that header, rename or delete the one that was added"
+	default:
+		return "write the header again, in any column, or delete the sheet: SyncProjection recreates it"
+	}
 }
 
 // table looks at the header and the rows of a canonical sheet.
