@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -29,9 +30,13 @@ func serve(ctx context.Context, service *sheetsv4.Service, spreadsheetID string,
 		Cleanup: &sheets.CleanupOptions{DiscardConflictsAfter: time.Hour},
 	})
 	defer queue.Close(ctx)
-	if err := queue.Initialize(ctx); err != nil {
+
+	if err := queue.Initialize(ctx); errors.Is(err, sheets.ErrVisibleHeader) {
+		slog.WarnContext(ctx, "starting with a damaged header", "error", err) // A job must return the error instead.
+	} else if err != nil {
 		return err
 	}
+
 	background, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { _ = queue.Run(background, nil) })

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -55,9 +56,13 @@ func serveLedger(ctx context.Context, service *sheetsv4.Service, id string, quot
 		Cleanup: &cleanup,
 	})
 	defer queue.Close(ctx)
-	if err := queue.Initialize(ctx); err != nil {
+
+	if err := queue.Initialize(ctx); errors.Is(err, sheets.ErrVisibleHeader) {
+		slog.WarnContext(ctx, "starting with a damaged header", "error", err) // A job must return the error instead.
+	} else if err != nil {
 		return err
 	}
+
 	db := sheetstore.New(queue)
 	defer db.Close(ctx)
 
