@@ -216,6 +216,10 @@ func (d *DB) attempt(ctx, work context.Context, body txFunc) error {
 }
 
 // abortTimeout bounds an abort, so that the aborts for an unavailable shard do not use up the client's connections.
+//
+// It has a price. If an outage of 3 to 8 s begins inside a transaction, the abort gives up, and the key stays locked after
+// the outage, until endAbandoned ends the transaction. An abort that lasts until then would avoid that delay, but such
+// aborts take all connections while replication stalls, and hold up Close.
 const abortTimeout = 3 * time.Second
 
 // commitOrAbort commits the transaction of session if bodyErr is nil. Otherwise it aborts it and returns bodyErr. Either

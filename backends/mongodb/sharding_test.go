@@ -42,6 +42,7 @@ func TestSharded(t *testing.T) {
 	readsReplicate(t, c, 2)
 	migrateOpenClose(t, c)
 	t.Run("broken restore", func(t *testing.T) { brokenRestore(t, c) })
+	t.Run("old transactions", func(t *testing.T) { oldTransactionsAreIgnored(t, c) })
 	t.Run("sizes", func(t *testing.T) { storetest.VisitSizes(t, newDB(t, c).logs) })
 	t.Run("dump", func(t *testing.T) { dumpShards(t, c) })
 	t.Run("conformance", func(t *testing.T) { conformance(t, c) })
