@@ -28,7 +28,7 @@ type dropping struct {
 	embedded bool // The store ignores its context.
 	latency  time.Duration
 
-	rowsFirst, ignoresFound, dropsWaiting, clearsUnfenced, putsExtra bool
+	rowsFirst, ignoresFound, dropsWaiting, clearsUnfenced, putsExtra, lookUpHidesAll bool
 	// These hide the error of a lost connection.
 	readHides, lookUpHides, lookUpInvents bool
 }
@@ -55,6 +55,9 @@ func (d dropping) readFor(b *bucket, ctx context.Context, key string, names []st
 	}
 	if d.lookUpHides || d.lookUpInvents {
 		rowsErr = endedContext(ctx)
+	}
+	if d.lookUpHidesAll {
+		rowsErr = nil
 	}
 	return shortRoster{r, found}, errors.Join(err, rowsErr)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -20,6 +21,8 @@ import (
 
 // lostRequests is the name of the subtest that cuts connections.
 const lostRequests = "lost_requests_and_replies"
+
+var sulking = webClient{sulks: 20 * time.Millisecond}
 
 // carelessAPI hides the errors of some requests of a [stateAPI].
 type carelessAPI struct {
@@ -72,6 +75,43 @@ func (c carelessAPI) GetMany(ctx context.Context, names []string) (map[string][]
 		}
 	}
 	return values, nil
+}
+
+// chunkedTable makes requests of 25 rows, and returns only the error of the last one.
+type chunkedTable struct {
+	stateTable
+	finds, inserts bool
+}
+
+func (c chunkedTable) Find(ctx context.Context, key string, ids []string) (found map[string]payment, err error) {
+	if !c.finds {
+		return c.stateTable.Find(ctx, key, ids)
+	}
+
+	found = map[string]payment{}
+	for chunk := range slices.Chunk(ids, 25) {
+		var rows map[string]payment
+		rows, err = c.stateTable.Find(ctx, key, chunk)
+		maps.Copy(found, rows)
+	}
+	return found, err
+}
+
+func (c chunkedTable) Insert(ctx context.Context, key string, entries []outbox.Entry[payment]) []error {
+	if !c.inserts {
+		return c.stateTable.Insert(ctx, key, entries)
+	}
+
+	var err error
+	for chunk := range slices.Chunk(entries, 25) {
+		err = errors.Join(c.stateTable.Insert(ctx, key, chunk)...)
+	}
+	return slices.Repeat([]error{err}, len(entries))
+}
+
+func (c chunkedTable) wrap(table stateTable) outbox.Table[payment] {
+	c.stateTable = table
+	return c
 }
 
 // unsureTable compares a token only if it can read the record.
@@ -206,16 +246,17 @@ func TestHiddenErrorsAreNamed(t *testing.T) {
 		test       func(*testing.T)
 		want, hint string
 	}{
-		{"Get takes it for no record", webTable{careless: carelessAPI{absent: "record"}}.test, "Table.Get returned []", "Return every other error"},
-		{"Get does so with a Window", webTable{careless: carelessAPI{absent: "record"}, config: outbox.Config{Window: 5}}.test, "Table.Get returned []", ""},
-		{"Get ignores the status", webTable{client: webClient{gateway: true, ignoresStatus: true}}.test, "Table.Get returned []", "HTTP status"},
+		{"Get takes it for no record", webTable{careless: carelessAPI{absent: "record"}}.test, "Table.Get returned no error", "Return every other error"},
+		{"Get does so with a Window", webTable{careless: carelessAPI{absent: "record"}, config: outbox.Config{Window: 5}}.test, "Table.Get returned no error", ""},
+		{"Get ignores the status", webTable{client: webClient{gateway: true, ignoresStatus: true}}.test, "Table.Get returned no error", "HTTP status"},
 		{"Get returns half a record", webTable{client: webClient{ignoresBodyError: true}, wrap: halving}.test, "Table.Get returned a part of the record", "reply's body"},
 		{"Find takes it for no row", webTable{careless: carelessAPI{absent: "row"}}.test, "Table.Find missed the entry", "a failed item as absent"},
 		{"Find does so after three retries", webTable{careless: carelessAPI{absent: "row"}, client: webClient{retries: 3}}.test, "Table.Find missed", ""},
 		{"Find does so after ten retries", webTable{careless: carelessAPI{absent: "row"}, client: webClient{retries: 10}}.test, "Table.Find missed", ""},
-		{"Find does so, and its pool then refuses", webTable{careless: carelessAPI{absent: "row"}, client: webClient{sulks: 20 * time.Millisecond}}.test, "Table.Find missed", ""},
 		{"Find ignores the end of a stream", webTable{client: webClient{ignoresStreamError: true}}.test, "Table.Find missed the entry", "rows.Err"},
 		{"Find takes it for an empty row", webTable{careless: carelessAPI{empty: "row"}}.test, "Table.Find returned the row", ""},
+		{"Find drops that of a chunk", webTable{wrap: chunkedTable{finds: true}.wrap}.test, "Table.Find missed the entry", ""},
+		{"Insert drops that of a chunk", webTable{wrap: chunkedTable{inserts: true}.wrap}.test, "Table.Insert reported the entries", ""},
 		{"Insert takes it for a row that exists", webTable{careless: carelessAPI{exists: "row"}}.test, "Table.Insert reported the entries", "failed create"},
 		{"Insert does so after retries", webTable{careless: carelessAPI{exists: "row"}, client: webClient{retries: 2}}.test, "Table.Insert reported", ""},
 		{"Swap drops it", webTable{careless: carelessAPI{saved: "record"}}.test, "Table.Swap returned no error", "transaction's Commit"},
@@ -223,6 +264,7 @@ func TestHiddenErrorsAreNamed(t *testing.T) {
 
 		{"Read takes it for no record", pipeline(variant{read: readOrAbsent}), "Read returned []", ""},
 		{"ReadFor takes it for no rows", overTheWeb(dropping{lookUpHides: true}.kit(), webClient{}), "ReadFor missed the entry", ""},
+		{"ReadFor does so, and its pool then refuses", overTheWeb(dropping{lookUpHides: true}.kit(), sulking), "ReadFor missed the entry", ""},
 		{"ReadFor takes it for all rows", overTheWeb(dropping{lookUpInvents: true}.kit(), webClient{}), "so its input would be dropped", ""},
 		{"only Read takes it for no record", overTheWeb(dropping{readHides: true}.kit(), webClient{}), "cut, Read returned []", ""},
 		{"Write drops that of a create", pipeline(variant{write: createOrAssume}), "Write returned no error", ""},
@@ -270,6 +312,13 @@ func readOrPanic(b *bucket, ctx context.Context, key string) (roster, error) {
 	return r, nil
 }
 
+func putAtMost25(b *bucket, ctx context.Context, key string, names []string) []error {
+	if len(names) > 25 {
+		panic("too many rows")
+	}
+	return putRows(b, ctx, key, names)
+}
+
 func TestClientsThatHideNoErrorPass(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -281,7 +330,8 @@ func TestClientsThatHideNoErrorPass(t *testing.T) {
 		"a table that retries":        webTable{client: webClient{retries: 3}}.test,
 		"a table that never gives up": webTable{client: webClient{retries: 1000}}.test,
 		"a table behind a gateway":    webTable{client: webClient{gateway: true}}.test,
-		"a pool that refuses":         overTheWeb(variant{}.kit(), webClient{sulks: 20 * time.Millisecond}),
+		"a pool that refuses":         overTheWeb(variant{}.kit(), sulking),
+		"a put for RowsChunked":       overTheWeb(variant{put: putAtMost25}.kit(), webClient{}),
 		"rows that are dropped":       overTheWeb(dropping{}.kit(), webClient{}),
 		"a second object":             overTheWeb(variant{project: projectWhole}.kit(), webClient{}),
 	} {

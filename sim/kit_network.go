@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -44,7 +45,7 @@ func (f faults) losses(t *testing.T) error {
 		return errUnused
 	}
 	if len(w.Unfinished) > 0 {
-		return errors.New("tried in part: there was no time for a cut at every request of " + strings.Join(w.Unfinished, ", "))
+		return fmt.Errorf("tried in part: there was no time for every cut of %s. If the client backs off, shorten that in Dial", strings.Join(w.Unfinished, ", "))
 	}
 	return nil
 }

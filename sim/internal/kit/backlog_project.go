@@ -39,10 +39,6 @@ func (b *backlog) project(ctx context.Context, law Law) (err error) {
 		err = b.projectRows(ctx, law, record)
 	}
 
-	if ctx.Err() != nil {
-		b.store.awaitRecovery(ctx, b.key)
-	}
-
 	// Even an attempt that has failed may have cleared the marker.
 	record, readErr := b.store.ReadFor(context.WithoutCancel(ctx), b.key, nil)
 	switch {

@@ -1,6 +1,9 @@
 package kit
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // A probe calls one of the user's functions while its requests fail. The simulation injects its faults around those
 // functions, so it never runs their own error handling. [Expire] makes the requests fail by ending their context, and
@@ -12,6 +15,8 @@ import "context"
 type probe struct {
 	name   string
 	writes bool
+	// isLong says that the function may make so many requests that only a sample can be cut.
+	isLong bool
 	// prepare sets up a new key without a fault. The trial is nil if a pipeline would not call the function there.
 	prepare func(ctx context.Context, key any) (*trial, error)
 }
@@ -23,48 +28,78 @@ type trial struct {
 	check func(ctx context.Context, err error) *Violation
 }
 
-// The numbers of the inputs that a probe commits without their rows, that it commits and projects, and that it leaves to
-// its trial.
-var waitingInputs, shownInputs, freshInputs = numbers(0, 3), numbers(3, 6), numbers(6, 8)
+// probeInputs has the numbers of the inputs that a probe uses.
+type probeInputs struct {
+	shown    []int // They are committed and projected.
+	waiting  []int // They are committed after those, and not projected.
+	fresh    []int // They are left to a commit that meets the fault.
+	lookedUp []int // They include all others. Each may take a request.
+}
 
-// probeInputs has all of those. A probe looks up no others, because each may take a request.
-var probeInputs = numbers(0, 8)
+// fewInputs suffice for a function that makes one request of each kind.
+var fewInputs = probeInputs{shown: numbers(3, 6), waiting: numbers(0, 3), fresh: numbers(6, 8), lookedUp: numbers(0, 8)}
+
+// These are for a function that works in chunks or pages. They need no larger batch or lookup than the scripts do. Every third
+// input of a long lookup has a row, so that any chunk can lose one.
+var (
+	longLookUp = probeInputs{shown: everyThird(firstInputs), waiting: []int{1}, lookedUp: firstInputs}
+	longBatch  = probeInputs{waiting: numbers(0, 48), fresh: numbers(0, 48), lookedUp: numbers(0, 48)}
+)
+
+func everyThird(all []int) (some []int) {
+	for i := 0; i < len(all); i += 3 {
+		some = append(some, all[i])
+	}
+	return some
+}
 
 // prober makes the probes of a store.
 type prober struct {
 	store *Store
 	// observer sees what the store holds. It may be another handle, and it repeats the reads that fail.
 	observer *Store
+	inputs   probeInputs
 }
 
-func newProber(store, observer *Store) prober { return prober{store, insistent(observer)} }
+func newProber(store, observer *Store) prober { return prober{store, insistent(observer), fewInputs} }
+
+func (p prober) with(inputs probeInputs) prober {
+	p.inputs = inputs
+	return p
+}
 
 // probes returns the probes that suit any fault. A clear that hides an error only costs a projection, and a listing may be
 // incomplete, because the sweeper lists again.
-func (p prober) probes() []probe {
-	all := p.readProbes()
+func (p prober) probes() []probe { return append(p.readProbes(), p.viewProbes()...) }
 
+func (p prober) viewProbes() []probe {
 	switch {
 	case p.store.Rows != nil:
-		all = append(all, p.missingProbe(), p.putProbe())
-	case !p.store.Viewless:
-		all = append(all, p.projectProbe(nil))
+		return []probe{p.missingProbe(), p.putProbe()}
+	case p.store.Viewless:
+		return nil
 	}
-	return all
+	return []probe{p.projectProbe(nil)}
 }
 
 // networkProbes adds those that need a fault after which the next request succeeds, or that other parts of the test have
 // for an ended context. The most telling ones come first, because the time may not suffice for all.
 func (p prober) networkProbes() []probe {
 	// Most stores have one request to create an object, and another to replace it.
-	all := append(p.probes(), p.commitProbe(shownInputs), p.commitProbe(nil), p.staleCommitProbe())
+	all := append(p.probes(), p.commitProbe(p.inputs.shown), p.commitProbe(nil), p.staleCommitProbe())
+
+	batch := p.with(longBatch)
+	for _, long := range slices.Concat(p.with(longLookUp).readProbes()[:1], batch.viewProbes(), []probe{batch.commitProbe(nil)}) {
+		long.isLong = true
+		all = append(all, long)
+	}
 
 	// A Table has no other requests for these.
 	if p.store.Viewless || p.store.isTable() {
 		return all
 	}
 	if p.store.Rows == nil {
-		all = append(all, p.projectProbe(shownInputs))
+		all = append(all, p.projectProbe(p.inputs.shown))
 	}
 	return append(all, p.lateProjectionProbe())
 }
@@ -92,7 +127,7 @@ func (p prober) filledRecord(ctx context.Context, key any, shown, waiting []int)
 	if err := p.fill(ctx, key, shown, waiting); err != nil {
 		return nil, err
 	}
-	return insistent(p.store).ReadFor(ctx, key, probeInputs)
+	return insistent(p.store).ReadFor(ctx, key, p.inputs.lookedUp)
 }
 
 // notInView returns those of ids that the view is known to lack. A view that cannot be read proves nothing, because

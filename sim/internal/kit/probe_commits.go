@@ -26,17 +26,17 @@ func (p prober) staleCommitProbe() probe {
 		if err != nil {
 			return nil, err
 		}
-		if err := p.fill(ctx, key, shownInputs, nil); err != nil {
+		if err := p.fill(ctx, key, p.inputs.shown, nil); err != nil {
 			return nil, err
 		}
 		return p.commitTrial(key, absent, true), nil
 	}}
 }
 
-// commitTrial commits freshInputs on the record that was read.
+// commitTrial commits the fresh inputs on the record that was read.
 func (p prober) commitTrial(key, read any, isStale bool) *trial {
 	next := read
-	for _, n := range freshInputs {
+	for _, n := range p.inputs.fresh {
 		next, _ = p.store.Step(next, key, n)
 	}
 
@@ -48,18 +48,18 @@ func (p prober) commitTrial(key, read any, isStale bool) *trial {
 
 func (p prober) checkCommit(ctx context.Context, key any, isStale bool, err error) *Violation {
 	s, name := p.observer, p.store.commitName()
-	now, readErr := s.ReadFor(ctx, key, probeInputs)
+	now, readErr := s.ReadFor(ctx, key, p.inputs.lookedUp)
 	if readErr != nil {
 		return nil
 	}
 
 	var lacking []any
-	for _, n := range freshInputs {
+	for _, n := range p.inputs.fresh {
 		if _, isNew := s.Step(now, key, n); isNew && !slices.Contains(s.Log(now), s.ID(key, n)) {
 			lacking = append(lacking, s.ID(key, n))
 		}
 	}
-	landed := len(lacking) < len(freshInputs)
+	landed := len(lacking) < len(p.inputs.fresh)
 
 	switch {
 	case isStale && landed:

@@ -9,8 +9,12 @@ import (
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
-// maxInterrupting is the time for the cuts of all probes. Each gets at most limit.
-const maxInterrupting = time.Minute
+const (
+	// maxInterrupting is the time for the cuts of all probes. Each gets at most limit.
+	maxInterrupting = 55 * time.Second
+	// maxTidying is the time for projecting their keys afterwards.
+	maxTidying = 5 * time.Second
+)
 
 // outageLengths are the numbers of cuts in a row that one point of a function gets, for as long as the function succeeds.
 // An outage must outlast the driver's retries of one request, and spare the next request, whose error would hide a lie.
@@ -68,7 +72,7 @@ const (
 // cutEverywhere reports whether it has tried every point of a probe by the deadline.
 func (i *interruption) cutEverywhere(ctx context.Context, p probe, deadline time.Time) (finished bool, v *Violation) {
 	lengths := outageLengths
-	for pieces := 0; ; pieces++ {
+	for pieces := 0; ; pieces = p.nextPoint(pieces) {
 		var result cutResult
 		for _, length := range lengths {
 			if !time.Now().Before(deadline) {
@@ -93,6 +97,15 @@ func (i *interruption) cutEverywhere(ctx context.Context, p probe, deadline time
 			lengths = outageLengths[:1] // The driver does not give up, and waiting for it again would show nothing.
 		}
 	}
+}
+
+// nextPoint returns after how many pieces to cut next. The distances grow in a long probe, so that it needs about two dozen cuts
+// even if it makes a request for each row.
+func (p probe) nextPoint(pieces int) int {
+	if p.isLong {
+		return pieces + 1 + pieces/4
+	}
+	return pieces + 1
 }
 
 // cutOnce runs a probe on a new key, during an outage that begins after so many pieces.
@@ -177,7 +190,7 @@ func (i *interruption) during(ctx context.Context, outage *proxy.Outage, call fu
 
 // projectAll only keeps later listings short. It comes last, because a transaction that was cut off may keep a lock for a while.
 func (i *interruption) projectAll() {
-	deadline := time.Now().Add(limit)
+	deadline := time.Now().Add(maxTidying)
 	for _, key := range i.keys {
 		if time.Now().After(deadline) {
 			return

@@ -16,7 +16,7 @@ type reader struct {
 
 func (p prober) readProbes() []probe {
 	s := p.store
-	readFor := func(ctx context.Context, key any) (any, error) { return s.ReadFor(ctx, key, probeInputs) }
+	readFor := func(ctx context.Context, key any) (any, error) { return s.ReadFor(ctx, key, p.inputs.lookedUp) }
 
 	switch {
 	case s.isTable() && s.ReadWithoutIDs == nil:
@@ -38,7 +38,7 @@ func (p prober) readProbes() []probe {
 // readProbe compares a read that meets a fault with one that has met none. The key has rows, so that a lookup can miss some.
 func (p prober) readProbe(r reader) probe {
 	return probe{name: r.name, prepare: func(ctx context.Context, key any) (*trial, error) {
-		if err := p.fill(ctx, key, shownInputs, waitingInputs); err != nil {
+		if err := p.fill(ctx, key, p.inputs.shown, p.inputs.waiting); err != nil {
 			return nil, err
 		}
 
@@ -56,20 +56,24 @@ func (p prober) readProbe(r reader) probe {
 
 func (p prober) checkRead(ctx context.Context, r reader, key, got, want any, err error) *Violation {
 	s := p.store
+	differs := err == nil && (!same(s.Log(got), s.Log(want)) || s.Pending(got) != s.Pending(want))
+
 	switch {
 	case s.isTable() && errors.Is(err, backends.ErrUndecodable): // An outbox does not retry that, and may call the input accepted.
 		return broke(ReadFails, "Table.Get returned a part of the record and no error, or it or Table.Find took the fault for "+
 			"backends.ErrUndecodable: %s", firstLine(err))
 	case err != nil:
 		return nil
-	case !same(s.Log(got), s.Log(want)) || s.Pending(got) != s.Pending(want):
+	case differs && s.isTable():
+		return broke(ReadFails, "Table.Get returned no error, and not the record that the table has, whose entries are %q", s.Log(want))
+	case differs:
 		return broke(ReadFails, "%s returned %q (pending: %v) and no error, but the store has %q (pending: %v)",
 			r.name, s.Log(got), s.Pending(got), s.Log(want), s.Pending(want))
 	case r.lookUpName == "":
 		return nil
 	}
 
-	for _, n := range probeInputs {
+	for _, n := range p.inputs.lookedUp {
 		if v := p.checkLookUp(ctx, r.lookUpName, key, got, want, n); v != nil {
 			return v
 		}
@@ -103,7 +107,7 @@ func (p prober) checkLookUp(ctx context.Context, name string, key, got, want any
 
 func (p prober) missingProbe() probe {
 	return probe{name: "missing", prepare: func(ctx context.Context, key any) (*trial, error) {
-		record, err := p.filledRecord(ctx, key, nil, waitingInputs)
+		record, err := p.filledRecord(ctx, key, nil, p.inputs.waiting)
 		if err != nil {
 			return nil, err
 		}

@@ -7,7 +7,7 @@ import (
 
 func (p prober) putProbe() probe {
 	return probe{name: "put", writes: true, prepare: func(ctx context.Context, key any) (*trial, error) {
-		record, err := p.filledRecord(ctx, key, nil, waitingInputs)
+		record, err := p.filledRecord(ctx, key, nil, p.inputs.waiting)
 		if err != nil {
 			return nil, err
 		}
@@ -17,8 +17,15 @@ func (p prober) putProbe() probe {
 			return nil, nil // A pipeline never calls put without rows.
 		}
 
-		return &trial{call: op.Run, check: func(ctx context.Context, err error) *Violation {
-			if errors.As(err, new(*countError)) {
+		// A put that is meant for RowsChunked may reject many rows in any way, even with a panic. Backlog judges that.
+		mustAnswer := len(op.IDs) <= len(fewInputs.waiting)
+		call := op.Run
+		if !mustAnswer {
+			call = func(ctx context.Context) error { return run(ctx, op) }
+		}
+
+		return &trial{call: call, check: func(ctx context.Context, err error) *Violation {
+			if mustAnswer && errors.As(err, new(*countError)) {
 				return broke(PutAnswers, "put returned %s", err)
 			}
 			if absent := p.observer.notInView(ctx, key, op.rowsWith(noError)); len(absent) > 0 {
@@ -37,7 +44,7 @@ func (p prober) projectProbe(shown []int) probe {
 	}
 
 	return probe{name: name, writes: true, prepare: func(ctx context.Context, key any) (*trial, error) {
-		record, err := p.recordToProject(ctx, key, shown, waitingInputs)
+		record, err := p.recordToProject(ctx, key, shown, p.inputs.waiting)
 		if err != nil {
 			return nil, err
 		}
@@ -85,7 +92,7 @@ func (p prober) recordToProject(ctx context.Context, key any, shown, waiting []i
 // record is no longer pending.
 func (p prober) checkClaims(ctx context.Context, key any, culprit string, claimed, want []any) *Violation {
 	s, law := p.observer, WriteFails
-	if now, err := s.ReadFor(ctx, key, probeInputs); err == nil && !s.Pending(now) {
+	if now, err := s.ReadFor(ctx, key, p.inputs.lookedUp); err == nil && !s.Pending(now) {
 		claimed = want
 		if s.Checkpointed {
 			law = Covered
@@ -93,7 +100,7 @@ func (p prober) checkClaims(ctx context.Context, key any, culprit string, claime
 	}
 
 	if absent := s.notInView(ctx, key, claimed); len(absent) > 0 {
-		return broke(law, "%s reported the entries %q as written, which are not in the view", culprit, absent)
+		return broke(law, "%s reported the entries %q as written, which are not in the view: look for an ignored error of a write", culprit, absent)
 	}
 	return nil
 }
@@ -107,12 +114,12 @@ func (p prober) lateProjectionProbe() probe {
 	}
 
 	return probe{name: name, writes: true, prepare: func(ctx context.Context, key any) (*trial, error) {
-		older, err := p.recordToProject(ctx, key, nil, shownInputs[:1])
+		older, err := p.recordToProject(ctx, key, nil, p.inputs.shown[:1])
 		if err != nil || !p.store.Pending(older) {
 			return nil, err
 		}
 
-		newest, err := p.filledRecord(ctx, key, shownInputs[1:], waitingInputs)
+		newest, err := p.filledRecord(ctx, key, p.inputs.shown[1:], p.inputs.waiting)
 		if err != nil {
 			return nil, err
 		}
@@ -143,7 +150,7 @@ func (p prober) checkKept(ctx context.Context, key any, name string, newest any,
 		return broke(ReadFails, "%s of an older record removed %q from the view: %s", name, lost, cause)
 	}
 
-	now, err := s.ReadFor(ctx, key, probeInputs)
+	now, err := s.ReadFor(ctx, key, p.inputs.lookedUp)
 	if err != nil {
 		return nil
 	}
