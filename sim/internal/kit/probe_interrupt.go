@@ -128,16 +128,12 @@ func (i *interruption) cutOnce(ctx context.Context, p probe, pieces, length int)
 		return callHangs, nil // Harm says whether it may take so long.
 	}
 
-	v := violationIn(err)
-	if v == nil {
-		i.w.Far.awaitRecovery(ctx, key)
-		v = next.check(ctx, err)
+	if v := i.check(ctx, key, next, err); v != nil {
+		v.Text = "when its connection was cut, " + v.Text
+		return callEnded, v
 	}
 
 	switch {
-	case v != nil:
-		v.Text = "when its connection was cut, " + v.Text
-		return callEnded, v
 	case timedOut:
 		return callTimedOut, nil
 	case outage.Cuts() == 0:
@@ -146,6 +142,17 @@ func (i *interruption) cutOnce(ctx context.Context, p probe, pieces, length int)
 		return callOutlasted, nil
 	}
 	return callEnded, nil
+}
+
+// check judges a trial whose call has returned err.
+func (i *interruption) check(ctx context.Context, key any, made *trial, err error) *Violation {
+	if panicked := violationIn(err); panicked != nil {
+		return panicked
+	}
+	if err := i.w.Far.awaitRecovery(ctx, key); err != nil {
+		return broke(GoesOn, "the client did not recover: %v", err)
+	}
+	return made.check(ctx, err)
 }
 
 // during makes a call during an outage. The call's context ends soon after the first cut, and not before, because the

@@ -9,10 +9,11 @@ import (
 // A sound client may fail for a while after the test has ended its contexts or cut its connections. The pool of go-redis, for
 // one, refuses all requests after many dials have timed out. So no check takes an error for the store's fault right after that.
 
-// awaitRecovery returns when key can be read again, even if ctx has ended. If that takes too long, it leaves the report
-// to the caller's next request.
-func (s *Store) awaitRecovery(ctx context.Context, key any) {
-	_, _ = insistent(s).ReadFor(context.WithoutCancel(ctx), key, firstInputs[:1])
+// awaitRecovery returns when key can be read again, even if ctx has ended. If that takes too long, it returns the last
+// error. A caller may ignore that if its next request would report it.
+func (s *Store) awaitRecovery(ctx context.Context, key any) error {
+	_, err := insistent(s).ReadFor(context.WithoutCancel(ctx), key, firstInputs[:1])
+	return err
 }
 
 // insistent returns store with reads that are repeated when they fail, because a connection may
