@@ -66,24 +66,41 @@ type amountProbe struct {
 	oid uint32 // That of text, or that of text[] to try arrays with one amount.
 }
 
-// isDecimal reports whether the type reads and writes plain numbers.
+// sampleAmount is a number in its plain form and in two formats of money.
+type sampleAmount struct {
+	number                 float64
+	plain, english, german string
+}
+
+// sampleAmounts has smaller ones too, for a type that checks a range.
+var sampleAmounts = []sampleAmount{
+	{1234.56, "1234.56", "$1,234.56", "1.234,56 €"},
+	{12.34, "12.34", "$12.34", "12,34 €"},
+	{0.25, "0.25", "$0.25", "0,25 €"},
+}
+
+// isDecimal reports whether the type reads and writes plain numbers. The first sample that it reads in any form decides.
 //
 // One that also reads the text of money may merely hold any text, as a sql.NullString does, and a German "1.250" in it is
 // not 1.25. Such a type counts only if it parses the number, which shows when it drops a leading zero.
 func (p amountProbe) isDecimal() bool {
-	if !p.readsMoney() {
-		written, ok := p.rewrite("1234.56")
-		return ok && isNumber(written, 1234.56)
-	}
+	for _, sample := range sampleAmounts {
+		if p.readsAsMoney(sample) {
+			padded := "-0" + sample.plain
+			written, ok := p.rewrite(padded)
+			return ok && written != padded && isNumber(written, -sample.number)
+		}
 
-	const padded = "-01234.56"
-	written, ok := p.rewrite(padded)
-	return ok && written != padded && isNumber(written, -1234.56)
+		if written, ok := p.rewrite(sample.plain); ok {
+			return isNumber(written, sample.number)
+		}
+	}
+	return false
 }
 
-func (p amountProbe) readsMoney() bool {
-	_, readsEnglish := p.rewrite("$1,234.56")
-	_, readsGerman := p.rewrite("1.234,56 €")
+func (p amountProbe) readsAsMoney(sample sampleAmount) bool {
+	_, readsEnglish := p.rewrite(sample.english)
+	_, readsGerman := p.rewrite(sample.german)
 	return readsEnglish || readsGerman
 }
 

@@ -25,6 +25,9 @@ type (
 	checkedDigits string    // It keeps the text of a number.
 	checkedEuros  string    // It keeps a text with digits, separators and a euro sign.
 	stripped      string    // It drops a dollar sign and commas when it reads, but may be given them.
+	smallFee      float64   // It refuses more than 1,000.
+	fraction      float64   // It refuses more than 1.
+	shortText     string    // It keeps any text of up to six characters.
 	ownArray      []float64 // It converts a whole array, with one amount.
 )
 
@@ -76,6 +79,23 @@ func (c *checkedEuros) Scan(src any) error {
 func (s stripped) Value() (driver.Value, error) { return string(s), nil }
 func (s *stripped) Scan(src any) error          { return (*checkedDigits)(s).Scan(withoutDollars(src.(string))) }
 
+func parseAtMost(target *float64, most float64, text string) error {
+	err := parseInto(target, text)
+	if *target > most {
+		return strconv.ErrRange
+	}
+	return err
+}
+
+func (s smallFee) Value() (driver.Value, error) { return fmt.Sprint(s), nil }
+func (s *smallFee) Scan(src any) error          { return parseAtMost((*float64)(s), 1000, src.(string)) }
+
+func (f fraction) Value() (driver.Value, error) { return fmt.Sprint(f), nil }
+func (f *fraction) Scan(src any) error          { return parseAtMost((*float64)(f), 1, src.(string)) }
+
+func (s shortText) Value() (driver.Value, error) { return string(s), nil }
+func (s *shortText) Scan(src any) error          { return keepIfMatches((*string)(s), `^.{0,6}$`, src.(string)) }
+
 func (o ownArray) Value() (driver.Value, error) { return fmt.Sprintf("{%v}", o[0]), nil }
 
 func (o *ownArray) Scan(src any) error {
@@ -102,6 +122,8 @@ func TestOnlyDecimalsAreCastViaNumeric(t *testing.T) {
 		{money, fromBytes(0), true},
 		{money, lenient(0), true},
 		{money, checkedDigits(""), true},
+		{money, smallFee(0), true},
+		{money, fraction(0), true},
 		{array, []*fixedPoint{}, true},
 		{array, [][]pgtype.Numeric{}, true},
 		{array, [2]pgtype.Numeric{}, true},
@@ -118,6 +140,7 @@ func TestOnlyDecimalsAreCastViaNumeric(t *testing.T) {
 		{money, withComma(0), false},
 		{money, checkedEuros(""), false},
 		{money, stripped(""), false},
+		{money, shortText(""), false},
 		{array, "", false},
 		{array, []string{}, false},
 		{array, []sql.NullString{}, false},
