@@ -19,21 +19,30 @@ type settings struct {
 
 // advise returns the settings for processes that each get up to perSecond inputs for one key. An attempt is a batch that
 // meets no other writer, without the view of a ProjectedWrite. view is the time of that view, or zero if there is none.
-func advise(attempt, view time.Duration, processes int, perSecond float64) (s settings) {
+//
+// Set pools only if the callers submit again at once, and all processes are about equally near the store. That raises the
+// rate, but the longest wait about doubles, a far process can starve, and GatherBelow guards no time limit of the store.
+func advise(attempt, view time.Duration, processes int, perSecond float64, pools bool) (s settings) {
 	commits := time.Duration(processes) * attempt
 	cycle := commits + view
 
 	s.deadline = 10 * cycle
-	s.lanes.BatchTimeout = max(s.deadline, 30*time.Second)
 
-	if processes > 1 {
+	switch {
+	case processes > 1 && pools:
+		s.lanes.GatherBelow = 10 * cycle
+		s.retry = schedule.Spaced(attempt/4).JitteredBetween(0, 1).And(schedule.Recurs(200))
+		s.deadline *= 2
+	case processes > 1:
 		s.lanes.Linger = commits
 		s.retry = schedule.Spaced(attempt).JitteredBetween(0, 1).And(schedule.Recurs(30))
-	} else {
+	default:
 		s.lanes.GatherBelow = 3 * cycle
 		s.retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).
 			Jittered().And(schedule.Recurs(10))
 	}
+
+	s.lanes.BatchTimeout = max(s.deadline, 30*time.Second)
 
 	if view > 0 {
 		s.viewRetry = schedule.Recurs(0)

@@ -20,12 +20,13 @@ const (
 	byHandWithPause = "by hand+pause"
 	withDefaults    = "defaults"
 	withAdvice      = "advice"
+	withPoolAdvice  = "advice for pools"
+
+	// This is the advice, in a table that has only single processes.
+	withGathering = "with GatherBelow"
 
 	// These follow the advice, except as their names say.
-	withGathering    = "with GatherBelow"
 	withoutGathering = "without GatherBelow"
-	withoutLinger    = "without Linger"
-	gatheringInstead = "GatherBelow for Linger"
 	withStallAfter   = "with StallAfter"
 
 	// These follow the advice for a pipeline without a view.
@@ -69,12 +70,8 @@ func (w workload) perSecond() float64 {
 	return w.Rate/w.batchTime().Seconds() + float64(w.Callers)/cycle.Seconds()
 }
 
-func (w workload) advised() settings { return advise(w.Attempt, w.View, w.Processes, w.perSecond()) }
-
-// gatherBelow returns what a single process is advised.
-func (w workload) gatherBelow() time.Duration {
-	w.Processes = 1
-	return w.advised().lanes.GatherBelow
+func (w workload) advised() settings {
+	return advise(w.Attempt, w.View, w.Processes, w.perSecond(), false)
 }
 
 // round is one measurement.
@@ -111,6 +108,7 @@ func (r round) run() (load.Sample, error) {
 	err = errors.Join(err, r.finishProjection(remote), remote.check(results.answers))
 
 	sample := results.sample(r.lasts())
+	sample.Counts[requestsPerInput] = float64(remote.requests.Load()) / float64(max(len(results.answers), 1))
 	if pipelines[r.Pipeline].hasView {
 		err = errors.Join(err, remote.checkView())
 		sample.Counts[notInView] = float64(results.notInView)
@@ -123,21 +121,16 @@ func (r round) advice() settings {
 	s := r.advised()
 
 	switch r.Contender {
+	case withPoolAdvice, byHandWithPause: // The batcher takes only the deadline.
+		s = advise(r.Attempt, r.View, r.Processes, r.perSecond(), true)
 	case viewIgnored:
-		s = advise(r.Attempt, 0, r.Processes, r.perSecond())
+		s = advise(r.Attempt, 0, r.Processes, r.perSecond(), false)
 	case viewInAttempt:
-		s = advise(r.batchTime(), 0, r.Processes, r.perSecond())
-	case withGathering:
-		s.lanes.GatherBelow = r.gatherBelow()
+		s = advise(r.batchTime(), 0, r.Processes, r.perSecond(), false)
 	case withoutGathering:
 		s.lanes.GatherBelow = 0
 	case withStallAfter:
 		s.lanes.StallAfter = r.View
-	case withoutLinger:
-		s.lanes.Linger = 0
-	case gatheringInstead:
-		s.lanes.GatherBelow = r.gatherBelow()
-		s.lanes.Linger = 0
 	}
 
 	if r.deviate != nil {

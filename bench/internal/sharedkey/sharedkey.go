@@ -62,21 +62,36 @@ func independentLoads() []scenario {
 
 // poolLoads returns the rows of the second table.
 func poolLoads() []scenario {
-	contenders := []string{byHandWithPause, withAdvice, withGathering, withoutLinger, gatheringInstead}
-
 	var all []scenario
+	add := func(w workload, pools string) {
+		all = append(all, scenario{w.Pipeline + " / " + pools, w, []string{byHandWithPause, withAdvice, withPoolAdvice}})
+	}
+
 	for _, pipeline := range []string{aFold, anOutbox} {
-		w := workload{Pipeline: pipeline, Attempt: poolAttempt, Callers: workersPerProcess, Work: briefWork}
-		for _, pools := range []int{2, 3, 8} {
-			w.Processes = pools
-			all = append(all, scenario{fmt.Sprintf("%s / %d pools", pipeline, pools), w, contenders})
+		for _, processes := range []int{2, 3, 8} {
+			add(poolsOf(pipeline, processes), fmt.Sprint(processes, " pools"))
 		}
 
-		w.Processes = 4
-		w.QuietRate = quietInputsPerAttempt
-		all = append(all, scenario{pipeline + " / 3 pools + 1 quiet", w, contenders})
+		withQuiet := poolsOf(pipeline, 4)
+		withQuiet.QuietRate = quietInputsPerAttempt
+		add(withQuiet, "3 pools + 1 quiet")
+
+		withFar := poolsOf(pipeline, 3)
+		withFar.OthersFaster = 2
+		add(withFar, "2 pools + 1 far")
 	}
+
+	// Its requests take as long as those of the other outboxes, and it makes three in place of five.
+	atomic := poolsOf(anAtomicOutbox, 3)
+	atomic.Attempt = poolAttempt * 3 / 5
+	add(atomic, "3 pools")
+
 	return all
+}
+
+// poolsOf returns a workload with a pool of workers in each process.
+func poolsOf(pipeline string, processes int) workload {
+	return workload{Pipeline: pipeline, Attempt: poolAttempt, Processes: processes, Callers: workersPerProcess, Work: briefWork}
 }
 
 // viewLoads returns the rows of the third table.
@@ -126,7 +141,8 @@ func summarizePools(t *report.Tables, r suite.Result) {
 	row := t.Row("inputs/s", r.Workload)
 	for _, c := range r.Contenders {
 		longest := slices.Max(r.Count(c, longestWait))
-		row.Set(c, fmt.Sprintf("%.0f (%s, %s)", r.Rate(c).Median(), failedShare(r, c), inSeconds(longest)))
+		requests := r.Count(c, requestsPerInput).Median()
+		row.Set(c, fmt.Sprintf("%.0f (%s, %s, %s)", r.Rate(c).Median(), failedShare(r, c), inSeconds(longest), twoDigits(requests)))
 	}
 }
 

@@ -66,9 +66,13 @@ func TestPoolsFailCallsWithoutLinger(t *testing.T) {
 	r.OthersFaster = 3 // Between equal processes a call fails too rarely for a short round.
 	assert.Equal(t, percentFailed(t, r), 0)
 
-	for _, r.Contender = range []string{withoutLinger, gatheringInstead} {
+	for _, gatherBelow := range []time.Duration{0, 3 * r.Attempt} {
+		r.deviate = func(s *settings) {
+			s.lanes.Linger = 0
+			s.lanes.GatherBelow = gatherBelow
+		}
 		if percentFailed(t, r) == 0 {
-			t.Errorf("%s: no call has failed, so the manual is out of date", r.Contender)
+			t.Errorf("GatherBelow %v: no call has failed, so the manual is out of date", gatherBelow)
 		}
 	}
 }
@@ -129,7 +133,7 @@ func TestLimitShortLivedInstances(t *testing.T) {
 				t.Parallel()
 				r := advised(workload{Pipeline: pipeline, Attempt: slowAttempt, Processes: 1, Rate: tt.rate, ShortLived: true}, 500)
 				r.deviate = func(s *settings) {
-					*s = advise(slowAttempt, 0, 3, 0)
+					*s = advise(slowAttempt, 0, 3, 0, false)
 					s.lanes.Linger = 0
 				}
 

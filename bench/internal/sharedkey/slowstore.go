@@ -31,6 +31,7 @@ var slowLoads = scenarios{
 	onSlowStore(aGuessingFold, "pool", pool(briefWork)),
 	onSlowStore(aWholeRecord, "pool", pool(briefWork)),
 	onSlowStore(anOutbox, "pool", pool(briefWork)),
+	onSlowStore(anAtomicOutbox, "pool", pool(briefWork)),
 	onSlowStore(aFold, "pool with other work", pool(longWork)),
 	onSlowStore(aFold, "independent", independent),
 	onSlowStore(aGuessingFold, "independent", independent),

@@ -27,7 +27,7 @@ func checkShare(t *testing.T, what string, got, least, most float64) {
 
 func TestAPoolGetsTheLimitOnlyIfItsLaneGathers(t *testing.T) {
 	t.Parallel()
-	for _, pipeline := range []string{aFold, aGuessingFold, aWholeRecord, anOutbox} {
+	for _, pipeline := range []string{aFold, aGuessingFold, aWholeRecord, anOutbox, anAtomicOutbox} {
 		t.Run(pipeline, func(t *testing.T) {
 			t.Parallel()
 			w := slowLoads.named(pipeline + " / pool")

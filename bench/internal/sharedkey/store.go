@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -33,6 +34,8 @@ var (
 type store struct {
 	lostReplies float64 // The share of the record's successful writes whose reply is lost.
 	outage      outage  // Of the view.
+
+	requests atomic.Int64 // All that were sent, whatever their replies.
 
 	// mu guards all fields below.
 	mu      sync.Mutex
@@ -166,6 +169,8 @@ func (c *client) send(ctx context.Context, apply func(*store) error) error {
 
 // sendTaking makes a request, and runs apply under the store's lock when half of its time has passed.
 func (c *client) sendTaking(ctx context.Context, mean time.Duration, apply func(*store) error) error {
+	c.store.requests.Add(1)
+
 	oneWay := c.store.vary(mean) / 2
 	if err := schedule.Sleep(ctx, oneWay); err != nil {
 		return err
@@ -192,6 +197,19 @@ func (c *client) Get(ctx context.Context, _ string) (body []byte, token string, 
 func (c *client) Swap(ctx context.Context, _, token string, body []byte, pending bool) (next string, err error) {
 	err = c.send(ctx, func(s *store) (reply error) {
 		next, reply = s.swapLocked(token, body, pending, nil)
+		return reply
+	})
+	return next, err
+}
+
+// swapWithRows is the commit of [outbox.Atomic].
+func (c *client) swapWithRows(ctx context.Context, _, token string, body []byte, entries []entry) (next string, err error) {
+	err = c.send(ctx, func(s *store) (reply error) {
+		if slices.ContainsFunc(entries, s.hasRowLocked) {
+			return errConflict
+		}
+
+		next, reply = s.swapLocked(token, body, false, entries)
 		return reply
 	})
 	return next, err

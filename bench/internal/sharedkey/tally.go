@@ -14,6 +14,9 @@ const (
 	allCalls    = "calls"
 	longestWait = "longest ms"
 
+	// It counts the requests of all processes and their sweepers, and only the inputs whose calls have succeeded.
+	requestsPerInput = "requests per input"
+
 	// Only a pipeline with a view has these.
 	notInView  = "not in view"
 	longestLag = "longest lag ms"
