@@ -41,10 +41,12 @@ func retryCommands() []*cli.Command {
 	}, {
 		Name: "reject", Usage: "reject the stuck messages, routed commands or timer of a service's entry, so that the sender is compensated", ArgsUsage: "STORE [KEY OFFSET]",
 		Description: "KEY and OFFSET are the sender's, as the pending command shows them.\n" +
-			"Each command is either applied or compensated, exactly once. It is safe to repeat the command.",
+			"Each command is either applied or compensated, exactly once. It is safe to repeat the command with a KEY and an OFFSET.\n" +
+			"With -all, any failure rejects a command permanently. Never use it during an outage of the store,\n" +
+			"or while some processes lack the destination.",
 		Flags: []cli.Flag{kindFlag,
 			&cli.StringFlag{Name: "view", Value: stuck.View, Usage: "the stuck `VIEW`: also goferry:route:NAME or goferry:timers"},
-			&cli.BoolFlag{Name: "all", Usage: "have the running service try each command of the view's stuck keys once more, and reject those that fail"},
+			&cli.BoolFlag{Name: "all", Usage: "have the running service try each command of the view's stuck keys once more, and permanently reject those that fail; never use it during an outage"},
 			&cli.StringFlag{Name: "reason", Value: "rejected by an operator", Usage: "the `TEXT` of the rejection that each receiver records"},
 		},
 		Action: on(reject),
