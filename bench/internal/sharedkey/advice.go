@@ -21,7 +21,7 @@ type settings struct {
 // meets no other writer, without the view of a ProjectedWrite. view is the time of that view, or zero if there is none.
 //
 // Set pools only if the callers submit again at once, and all processes are about equally near the store. That raises the
-// rate, but the longest wait about doubles, a far process can starve, and GatherBelow guards no time limit of the store.
+// rate, but the longest wait doubles or triples, a far process can starve, and GatherBelow guards no time limit of the store.
 func advise(attempt, view time.Duration, processes int, perSecond float64, pools bool) (s settings) {
 	commits := time.Duration(processes) * attempt
 	cycle := commits + view
