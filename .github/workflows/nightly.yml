@@ -15,3 +15,15 @@ jobs:
     with:
       kinds: first main check background release long all
       seed: "0"
+
+  vuln:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true # An older patch would have findings in its standard library.
+          cache-dependency-path: "**/go.sum"
+      - run: make vuln
