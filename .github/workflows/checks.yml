@@ -53,7 +53,8 @@ jobs:
           fetch-depth: 0 # The pins, the API check and the install tests read earlier commits.
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # With go-version-file, it would be the first patch, which go.mod names.
+          check-latest: true # Without it, a patch in the runner's cache would do.
           cache-dependency-path: "**/go.sum"
       - uses: mamba-org/setup-micromamba@v2 # It installs MongoDB, and other versions of PostgreSQL.
         with:
