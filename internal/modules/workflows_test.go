@@ -1,7 +1,9 @@
 package modules_test
 
 import (
+	"path"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -22,6 +24,19 @@ func TestWorkflowsUseTheGoOfTheModule(t *testing.T) {
 	for _, version := range versions {
 		if got := version[1]; got != want {
 			t.Errorf("a workflow uses Go %s, want %s as in go.mod", got, want)
+		}
+	}
+}
+
+// A module that Dependabot leaves out keeps its versions, so TestOneVersion would fail every update of the others.
+func TestDependabotHasEachModule(t *testing.T) {
+	t.Parallel()
+	config := readAll(t, ".github/dependabot.yml")
+
+	all, _ := scan(t)
+	for module := range all {
+		if directory := path.Join("/", dirOf(module)); !strings.Contains(config, "- "+directory+"\n") {
+			t.Errorf("add %s to the directories in .github/dependabot.yml", directory)
 		}
 	}
 }
