@@ -97,7 +97,7 @@ func TestPoolsFailCallsWithShortPausesAndFewRetries(t *testing.T) {
 	r := poolRound(poolsOf(anOutbox, 8), withPoolAdvice)
 	r.Attempts = 2000
 	r.deviate = func(s *settings) {
-		s.retry = schedule.Spaced(r.Attempt / 4).JitteredBetween(0, 1).And(schedule.Recurs(30))
+		s.retry = schedule.Spaced(r.Attempt/4).JitteredBetween(0, 1).And(schedule.Recurs(30))
 	}
 
 	if percentFailed(t, r) == 0 {
