@@ -3,7 +3,7 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270104182319-2191d2cebd0a
+	github.com/goferry/goferry v0.0.0-20270104210843-ff7437daefdf
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270103053609-2a8d8ff8b94d
 	github.com/goferry/goferry/backends/postgres v0.0.0-20270104182319-2191d2cebd0a
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20270104182319-2191d2cebd0a

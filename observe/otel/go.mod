@@ -4,7 +4,7 @@ module github.com/goferry/goferry/observe/otel
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270104182319-2191d2cebd0a
+	github.com/goferry/goferry v0.0.0-20270104210843-ff7437daefdf
 	github.com/goferry/goferry/observe/otelferry v0.0.0-20270102095906-5a82a527aa89
 	go.opentelemetry.io/otel/metric v1.47.0
 )
