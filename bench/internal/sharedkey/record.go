@@ -1,9 +1,6 @@
 package sharedkey
 
-import (
-	"context"
-	"slices"
-)
+import "context"
 
 // record is what a fold works on. Its store reads and writes the count together with the rows, as Git does with a commit.
 type record struct {
@@ -45,10 +42,6 @@ func (c *client) readFor(ctx context.Context, _ string, ids []string) (r record,
 // write refuses an input that has a row, because a guessed record cannot show that.
 func (c *client) write(ctx context.Context, _ string, read, next record) (record, error) {
 	err := c.send(ctx, func(s *store) (reply error) {
-		if slices.ContainsFunc(next.added, s.hasRowLocked) {
-			return errConflict
-		}
-
 		next.token, reply = s.swapLocked(read.token, encodeCount(next.count), next.pending, next.added)
 		return reply
 	})

@@ -61,9 +61,9 @@ func (s *store) vary(mean time.Duration) time.Duration {
 	return time.Duration(float64(mean) * math.Exp(sigma*s.random.NormFloat64()-sigma*sigma/2))
 }
 
-// swapLocked replaces the record if it still has this token, and then also inserts entries.
+// swapLocked replaces the record if it still has this token and none of the entries has a row, and then inserts those.
 func (s *store) swapLocked(token string, body []byte, pending bool, entries []entry) (next string, err error) {
-	if token != s.token {
+	if token != s.token || slices.ContainsFunc(entries, s.hasRowLocked) {
 		return "", errConflict
 	}
 
@@ -205,10 +205,6 @@ func (c *client) Swap(ctx context.Context, _, token string, body []byte, pending
 // swapWithRows is the commit of [outbox.Atomic].
 func (c *client) swapWithRows(ctx context.Context, _, token string, body []byte, entries []entry) (next string, err error) {
 	err = c.send(ctx, func(s *store) (reply error) {
-		if slices.ContainsFunc(entries, s.hasRowLocked) {
-			return errConflict
-		}
-
 		next, reply = s.swapLocked(token, body, false, entries)
 		return reply
 	})
