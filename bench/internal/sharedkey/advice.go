@@ -21,8 +21,8 @@ type settings struct {
 // meets no other writer, without the view of a ProjectedWrite. view is the time of that view, or zero if there is none.
 //
 // Set pools only if the callers submit again at once to the same key, and all processes are about equally near the store.
-// That raises the rate, but the longest wait and the requests per input can more than double. Under a tight quota the rate
-// can fall instead. GatherBelow then guards no time limit of the store.
+// That raises the rate, but the longest wait and the requests per input can more than double, and GatherBelow guards no
+// time limit of the store. Under a tight quota the rate can fall instead.
 //
 // A far process can starve, and the steadier the latency is, the smaller a distance suffices. So can a process without pools:
 // before a rolling deployment sets it, give all callers its deadline.

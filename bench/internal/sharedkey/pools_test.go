@@ -57,7 +57,6 @@ func TestTheAdviceForPoolsRaisesTheirRate(t *testing.T) {
 
 func TestTheAdviceForPoolsHoldsOnOtherStores(t *testing.T) {
 	t.Parallel()
-	skipIfShort(t)
 
 	stores := map[string]func(*workload){
 		"lost replies":      func(w *workload) { w.LostReplies = 0.1 },
