@@ -26,6 +26,7 @@ var releases = []string{
 	"84e683668c92a5a0cfb90767980a9c023afa36f9",
 	"b46fbf9f9ab069306d8117201e8d9e1e3404895f",
 	"94a0637f0dcc9cc2c26203bec0541b81f11efffe",
+	"fe9e2e94a2a422fb06d4dff2b12d8f58e164731b",
 }
 
 // redefined has the directories whose examples in 0.1 use a name that 0.2 defines differently. No code can satisfy
