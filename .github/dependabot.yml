@@ -23,7 +23,6 @@ updates:
       - /examples
       - /examples/dynamodb
       - /internal/tools
-      - /observe/otel
       - /observe/otelferry
     schedule:
       interval: monthly

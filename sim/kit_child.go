@@ -30,11 +30,7 @@ func (k *Kit[R, E, K, I, ID, S, O]) WriteForever(env R) error {
 	if err := k.prepare(); err != nil {
 		return fmt.Errorf("sim: %w", err)
 	}
-	return k.writeForever(env)
-}
 
-// writeForever needs only the fields Key and Input.
-func (k *Kit[R, E, K, I, ID, S, O]) writeForever(env R) error {
 	first, err := strconv.Atoi(os.Getenv(firstKey))
 	if err != nil {
 		return fmt.Errorf("sim: WriteForever must run in a process that Kit.Test started with Kit.Child.Start, with the environment of its command: %w", err)

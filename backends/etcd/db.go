@@ -36,8 +36,8 @@ type Config struct {
 	// MaxRequestBytes must be the --max-request-bytes of the servers, or less. Default 1.5 MiB, as
 	// that of the servers.
 	MaxRequestBytes int
-	// LegacyKind is the kind that gets the records written before kinds existed, and the
-	// kind that [New] and [NewRows] use. The first [Open] that finds such records stores the name;
+	// LegacyKind is the kind that gets the records written before kinds existed.
+	// The first [Open] that finds such records stores the name;
 	// a later one that names another kind fails. Default: the stored name, or [DefaultKind].
 	LegacyKind string
 	// Existing keeps [Open] from storing the format version and LegacyKind. It is for tools that

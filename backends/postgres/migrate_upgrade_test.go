@@ -94,7 +94,7 @@ func TestUpgrade(t *testing.T) {
 			assert.Equal(t, layout(t, config), fresh)
 			db := open(t, admin, config)
 			assert.Equal(t, assert.Value(db.Kinds(t.Context()))[0], cmp.Or(tt.kind, "default"))
-			wantReleasedRecords(t, db, tt.lastFence)
+			wantReleasedRecords(t, db, cmp.Or(tt.kind, "default"), tt.lastFence)
 			if tt.release == "b655c3e" {
 				wantReleasedLogs(t, db)
 			}
@@ -115,11 +115,11 @@ func TestUpgradeKeepsOperatorsFillFactor(t *testing.T) {
 
 var emptyLog backends.Log[int, string, string]
 
-func wantReleasedRecords(t *testing.T, db *postgres.DB, lastFence backends.Fence) {
+func wantReleasedRecords(t *testing.T, db *postgres.DB, kind string, lastFence backends.Fence) {
 	t.Helper()
 	ctx := t.Context()
-	views := postgres.New[string](db, slices.Max[[]int])
-	rows := postgres.NewRows[string](db, func(body []int) iter.Seq2[int, int] {
+	views := durable.New[string](db.Kind(kind), slices.Max[[]int])
+	rows := durable.NewRows[string](db.Kind(kind), func(body []int) iter.Seq2[int, int] {
 		byID := map[int]int{}
 		for _, n := range body {
 			byID[n] = n
@@ -223,7 +223,7 @@ func TestKilledMigration(t *testing.T) {
 
 	first, second := child(t, "migrate", args...), child(t, "migrate", args...)
 	assert.Must(t, errors.Join(first.Start(), second.Start(), first.Wait(), second.Wait()))
-	wantReleasedRecords(t, open(t, admin, config), 9)
+	wantReleasedRecords(t, open(t, admin, config), "default", 9)
 }
 
 // The server reports an old version, through a function that hides the built-in one.

@@ -303,7 +303,6 @@ func TestInitializeTestsTheFenceOnce(t *testing.T) {
 		w.server.ResetStats()
 		w.start()
 		assert.Equal(w, w.server.Stats()[sheetstest.OpBatchUpdate].Calls, 0)
-		//lint:ignore SA1019 P3 is the service on which the fence fails.
 		w = newWorld(w.tb, sheetstest.Options{TB: w, Profile: sheetstest.P3})
 		defer w.close()
 		for range 2 {

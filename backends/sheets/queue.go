@@ -57,10 +57,6 @@ type Config struct {
 	// holds, in bytes, and BatchTimeout is three minutes. An Observer also sees the waits for the
 	// quota, as calls with the key "(quota)".
 	Ferry ferry.Config
-	// Fence is ignored.
-	//
-	// Deprecated: There is one fence.
-	Fence FenceKind
 	_     struct{}
 }
 

@@ -52,8 +52,7 @@ type Config struct {
 	// default, as in SQLite.
 	ForeignKeys bool
 	// LegacyKind is the kind into which [Open] migrates a file written before kinds
-	// existed, and the kind that [New] and [NewRows] use. Changing it after the migration moves
-	// nothing. Default [DefaultKind].
+	// existed. Changing it after the migration moves nothing. Default [DefaultKind].
 	LegacyKind string
 
 	_ struct{}

@@ -11,8 +11,9 @@ import (
 
 // illustrate returns a history as a page, in the words of narrate. The preface may be empty,
 // and command makes the history again.
-func illustrate(trace *records.Trace, preface, command string) picture.Page {
-	page := picture.Page{Picture: trace.Picture(), Terms: termsIn(narrate(trace))}
+func illustrate(trace *records.Trace, preface, command string) picture.Picture {
+	page := trace.Picture()
+	page.Terms = termsIn(narrate(trace))
 	page.About = []string{strings.TrimSpace(preface + " " + introduction(trace.Scenario))}
 	page.Again = command
 	page.Verdict, page.Broken, _ = strings.Cut(verdict(trace), "\n")

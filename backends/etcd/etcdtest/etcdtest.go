@@ -225,18 +225,15 @@ func (c *Cluster) Kill(node int) {
 	}
 }
 
-func (c *Cluster) killAll() {
+// Close stops all nodes and releases their ports, so they cannot be started again. Close may be
+// called more than once.
+func (c *Cluster) Close() {
 	var all sync.WaitGroup
 	for n := range c.nodes {
 		all.Go(func() { c.Kill(n) })
 	}
 	all.Wait()
-}
 
-// Close stops all nodes and releases their ports, so they cannot be started again. Close may be
-// called more than once.
-func (c *Cluster) Close() {
-	c.killAll()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, release := range c.reserved {

@@ -88,8 +88,7 @@ func TestLegacyKind(t *testing.T) {
 	tool.Existing, named.LegacyKind = true, "accounts"
 	wantKinds(t, openWith(t, direct(), tool), etcd.DefaultKind)
 	wantKinds(t, openWith(t, direct(), named), "accounts")
-	//lint:ignore SA1019 The deprecated constructor must read the upgraded data.
-	store := etcd.New[string](openWith(t, direct(), config), func([]string) string { return "" })
+	store := durable.New[string](openWith(t, direct(), config).Kind("accounts"), func([]string) string { return "" })
 	if lag, err := store.Lag(t.Context()); lag.Pending != 3 || lag.Age == 0 || err != nil {
 		t.Errorf("got %+v, %v, want 3 keys, pending since the upgrade", lag, err)
 	}

@@ -23,9 +23,12 @@ const (
 	// Errors with a well-known status, such as a protected cell or an undecodable payload, are
 	// still 400.
 	P2
+	// P3 is P1, except that creating developer metadata with an ID that is in use succeeds. The service
+	// documents the opposite, and a queue refuses to initialize under it.
+	P3
 )
 
-// String returns "P1" or "P2".
+// String returns "P1", "P2" or "P3".
 func (p Profile) String() string { return fmt.Sprintf("P%d", int(p)+1) }
 
 // traits is what a profile decides.

@@ -67,10 +67,6 @@ func stranger(t *testing.T, env []string, m module.Version, version string) {
 		u.goTool("build", "-o", os.DevNull, m.Path)
 		return
 	}
-	if m.Path == core+"/observe/otel" { // It is deprecated, and has no examples.
-		u.goTool("build", m.Path)
-		return
-	}
 	copyExamples(t, u.goTool("list", "-m", "-f", "{{.Dir}}", m.Path), u.dir)
 	u.goTool("mod", "tidy")
 	t.Log(u.goTool("test", "-vet=off", "./..."))

@@ -76,7 +76,7 @@ l: version 0, marker 0
 		t.Errorf("never on offer: %q; %v; got\n%s\nwant\n%s", script, trace.Violation, got, want)
 	}
 	p.Steps, p.Calls = nil, nil
-	if got, want := fmt.Sprintf("%+v", p), "{Title:A history About:[View: rows. Retries: 1. At most 2 faults, 1 crashes and 1 leaving callers.] Lanes:[w v s u the last sweeper] Steps:[] Calls:[] Law: Broken: Again:records.Run(scenario, explore.Replay([]int{0, 6, 4, 0, 0, 0, 7, 3, 0, 3, 0, 4, 0, 0, 0, 0, 0}))}"; got != want {
+	if got, want := fmt.Sprintf("%+v", p), "{Title:A history About:[View: rows. Retries: 1. At most 2 faults, 1 crashes and 1 leaving callers.] Lanes:[w v s u the last sweeper] Steps:[] Calls:[] Law: Broken: Again:records.Run(scenario, explore.Replay([]int{0, 6, 4, 0, 0, 0, 7, 3, 0, 3, 0, 4, 0, 0, 0, 0, 0})) Verdict: Terms:[]}"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-func TestDeprecatedNamesWork(t *testing.T) {
+func TestP3ReusesMetadataIDs(t *testing.T) {
 	t.Parallel()
 	server := New(Options{TB: t, Profile: P3})
 	id := server.Create("book")
