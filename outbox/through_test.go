@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -28,11 +29,13 @@ type hintedEngine struct {
 	sent  string // The arguments of the last CommitWithRows.
 }
 
-func (e *hintedEngine) Read(context.Context, string) (durable.StoredRecord, error) {
+func (e *hintedEngine) Read(ctx context.Context, _ string) (durable.StoredRecord, error) {
+	e.confirmLater(ctx)
 	return e.record, nil
 }
 
-func (e *hintedEngine) ReadWithRows(context.Context, string, []string) (durable.StoredRecord, []durable.StoredRow, error) {
+func (e *hintedEngine) ReadWithRows(ctx context.Context, _ string, _ []string) (durable.StoredRecord, []durable.StoredRow, error) {
+	e.confirmLater(ctx)
 	return e.record, e.rows, nil
 }
 
@@ -53,8 +56,12 @@ func (e *hintedEngine) CommitWithRows(_ context.Context, key string, fence backe
 	return fence + 1, e.through()
 }
 
-func (e *hintedEngine) ConfirmReads(context.Context) error { return e.confirmErr }
-func (e *hintedEngine) SweepPause() time.Duration          { return time.Minute }
+// confirmLater leaves the confirmation of a read to the pipeline, as the engine of PostgreSQL does.
+func (e *hintedEngine) confirmLater(ctx context.Context) {
+	hint.ConfirmLater(ctx, func(context.Context) error { return e.confirmErr })
+}
+
+func (e *hintedEngine) SweepPause() time.Duration { return time.Minute }
 
 func (e *hintedEngine) CheckIDs(_ string, ids []string) error {
 	if slices.Contains(ids, "too long") {

@@ -58,7 +58,6 @@ func (s *RowStore[K, B, ID, Row]) ReadFor(ctx context.Context, key K, ids []ID) 
 	if err != nil {
 		return none, nil, engineError(ctx, "read", key, err)
 	}
-	s.confirmLater(ctx, key)
 
 	record, err := s.decodeRecord(key, stored)
 	if err != nil {

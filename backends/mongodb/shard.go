@@ -44,7 +44,7 @@ type shard struct {
 
 // newShard starts the groups of a shard whose gate has this number of slots.
 func (d *DB) newShard(slots int) *shard {
-	s := &shard{gate: share.NewGate(slots, 0), backlogGate: share.NewGate(slots, 0), conflicts: newArbiter()}
+	s := &shard{gate: share.NewGate(slots), backlogGate: share.NewGate(slots), conflicts: newArbiter()}
 
 	s.reads = share.New(share.Config[*readRequest]{
 		Workers: groupWorkers, Max: groupSize, Timeout: d.timeout, Slow: slowAfter, Gate: s.gate, Key: (*readRequest).key,

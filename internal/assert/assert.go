@@ -3,8 +3,6 @@
 //
 // A check whose name begins with Must ends the test if it fails, so call it only on the test's own
 // goroutine. The other checks that take a [T] let the test continue.
-//
-// The tests of earlier releases compile against this package, so its API may only grow.
 package assert
 
 import (

@@ -14,10 +14,3 @@ import (
 func ConfirmLater(ctx context.Context, confirm func(context.Context) error) bool {
 	return callctx.ConfirmLater(ctx, confirm)
 }
-
-// ReadConfirmer is such an engine that does not call [ConfirmLater], as in older versions of the PostgreSQL module.
-// Package durable calls that for it.
-type ReadConfirmer interface {
-	// ConfirmReads returns once all that earlier reads of records have seen is as durable as an acknowledged write.
-	ConfirmReads(ctx context.Context) error
-}

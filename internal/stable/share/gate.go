@@ -11,12 +11,8 @@ import (
 	"time"
 )
 
-var (
-	// ErrBusy means that a call was not applied, because it got no slot in time.
-	ErrBusy = errors.New("the connections for single keys are busy, or blocked by slow calls")
-	// ErrPreempted is never returned. Released stores refer to it.
-	ErrPreempted = errors.New("the call was slow, and other keys needed its connection")
-)
+// ErrBusy means that a call was not applied, because it got no slot in time.
+var ErrBusy = errors.New("the connections for single keys are busy, or blocked by slow calls")
 
 // Key identifies what can be stuck: a key of a namespace (Kind), in one view or, if View is empty, in none.
 type Key struct{ Kind, View, Key string }
@@ -63,8 +59,8 @@ type suspect struct {
 	lastUsed time.Time     // when the key was last suspected or looked up
 }
 
-// NewGate returns a gate with the given number of slots. The duration is ignored.
-func NewGate(slots int, _ time.Duration) *Gate {
+// NewGate returns a gate with the given number of slots.
+func NewGate(slots int) *Gate {
 	g := &Gate{suspects: map[Key]suspect{}}
 	for class := range g.slots {
 		g.slots[class] = make(chan struct{}, max(1, slots*(3-class)/3))

@@ -14,7 +14,7 @@ import (
 // gateTest runs test with a gate, and a way to start a call in the background.
 func gateTest(t *testing.T, slots int, test func(t *testing.T, gate *share.Gate, start func(key int, call func(context.Context) error))) {
 	assert.InBubble(t, func(t *testing.T) {
-		gate := share.NewGate(slots, slow)
+		gate := share.NewGate(slots)
 		ctx, cancel := context.WithCancel(t.Context())
 		var all sync.WaitGroup
 		defer all.Wait()
@@ -55,7 +55,7 @@ func TestStuckKeys_ClassesGetFixedShares(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), slow)
 		defer cancel()
 		assert.ErrorIs(t, gate.Do(ctx, keyOf(2), time.Hour, taking(0)), context.DeadlineExceeded)
-		assert.Equal(t, share.NewGate(1, 0).Reserve() == nil, true)
+		assert.Equal(t, share.NewGate(1).Reserve() == nil, true)
 	})
 }
 

@@ -53,8 +53,6 @@ type Config[T any] struct {
 	// key runs alone only when Run returns ErrAlone for it.
 	Gate *Gate
 	Key  func(T) Key
-	// Blame is ignored. Released stores set it.
-	Blame bool
 	// Inline lets the caller of an idle group make the call on its own goroutine, which saves two goroutine
 	// switches. Set it only if Run returns as soon as its context ends, or never blocks.
 	Inline bool

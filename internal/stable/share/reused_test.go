@@ -10,7 +10,7 @@ import (
 
 func TestAGateKeepsCopiesOfKeys(t *testing.T) {
 	t.Parallel()
-	gate := share.NewGate(1, 0)
+	gate := share.NewGate(1)
 	var request reused.Request
 
 	gate.Suspect(share.Key{Key: request.String("ann")}, 0)

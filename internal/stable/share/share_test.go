@@ -70,8 +70,8 @@ func TestBoundedSharedCalls_HangingCalls(t *testing.T) {
 func TestSuspectsRunAloneUntilTheySucceed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		gate, result := share.NewGate(3, 0), share.ErrAlone
-		g := share.New(share.Config[int]{Workers: 1, Max: 1, Slow: slow, Gate: gate, Key: keyOf, Blame: true, Run: func(context.Context, []int) []error {
+		gate, result := share.NewGate(3), share.ErrAlone
+		g := share.New(share.Config[int]{Workers: 1, Max: 1, Slow: slow, Gate: gate, Key: keyOf, Run: func(context.Context, []int) []error {
 			time.Sleep(time.Second)
 			return []error{result}
 		}})
