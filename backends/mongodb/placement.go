@@ -84,16 +84,13 @@ func (d *DB) refreshPlacement(ctx context.Context) {
 	}
 }
 
-// shardSet keeps a map out of [DB], which is a comparable type in the released API.
-type shardSet struct{ byName map[string]*shard }
-
 // setPlacement makes ranges the current placement, and starts the groups of any shard that is new.
 func (d *DB) setPlacement(ranges placement) {
 	for i, r := range ranges {
-		if d.shards.byName[r.name] == nil {
-			d.shards.byName[r.name] = d.newShard(shardSlots)
+		if d.shards[r.name] == nil {
+			d.shards[r.name] = d.newShard(shardSlots)
 		}
-		ranges[i].shard = d.shards.byName[r.name]
+		ranges[i].shard = d.shards[r.name]
 	}
 	d.placement.Store(&ranges)
 }

@@ -14,8 +14,6 @@ type Story struct {
 	Script    explore.Script
 	// Want has what the calls return, in the order in which they begin, and then the view.
 	Want []string
-	// LongName, if set, is a released name that begins with Name and still selects the story.
-	LongName string
 }
 
 // Scenario is the world of the story, in which anything may happen.
@@ -97,7 +95,6 @@ func Stories() []Story {
 		},
 		{
 			Name:      "a throttled row is answered on its own, the sweeper writes it alone",
-			LongName:  "a throttled row is answered on its own, the sweeper writes it alone, and a late one is present",
 			Layout:    records.Rows,
 			Processes: []records.Process{Writer("w1", "abc"), Sweeper("s", 1)},
 			Script:    explore.Script{"w1 put b refused", "w1 put c", "s read", "s put b", "s clear"},
