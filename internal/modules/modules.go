@@ -13,5 +13,5 @@ var unpublished = regexp.MustCompile(`/(bench|examples|internal)(/|$)`)
 func Published(path string) bool { return !unpublished.MatchString(path) }
 
 // Stable reports whether the internal package with this path is one that published modules may
-// import from the core. Users cannot import it, but it stays as compatible as a public package.
+// import from the core. It may change freely, because users must give all modules one version.
 func Stable(path string) bool { return strings.Contains(path, "/goferry/internal/stable/") }

@@ -18,10 +18,8 @@ import (
 
 const repository, root = "github.com/goferry/goferry", "../.."
 
-// TestInternalsStayInTheirModule checks that no module imports an internal package of another. A
-// user may have two modules of different versions, and internal packages change without notice, so
-// the program might no longer compile. Tests may import them, because users do not build those
-// tests. The packages in internal/stable are exempt, because make api checks them like public ones.
+// TestInternalsStayInTheirModule checks that no module imports an internal package of another. Tests may,
+// and so may any code if the package is in internal/stable.
 func TestInternalsStayInTheirModule(t *testing.T) {
 	t.Parallel()
 	all, imports := scan(t)

@@ -47,7 +47,7 @@ func TestNeedsOfArguments(t *testing.T) {
 		{"race NEWEST_GO=", ""},
 		{"services", "pgbouncer promtool"},
 		{"postgres-rest lint recovery", "mongodb pgbouncer"},
-		{"old-tests PKG=backends/mongodb", "mongodb pgbouncer"},
+		{"lint PKG=backends/mongodb", "mongodb pgbouncer"},
 		{"check-long", "mongodb pgbouncer"},
 	}
 	for _, tt := range tests {

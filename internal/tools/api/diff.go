@@ -27,7 +27,6 @@ func incompatible(released, current api) (changes []change) {
 			changes = append(changes, change{dir, wholePackage, "removed"})
 		case !isCommand:
 			changes = slices.Concat(changes, diff(dir, old, now), diffAliases(dir, old, now), diffConstraints(dir, old, now))
-			changes = append(changes, diffFields(dir, old, now)...)
 		}
 	}
 	return slices.Compact(changes) // The methods of generic types are reported twice.

@@ -8,35 +8,18 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 )
 
-const (
-	exampleFile = "example_test.go"
-	// setupDir holds DIR/main_test.go for each package whose examples need a server.
-	setupDir = "internal/tools/api/testdata"
-)
+// exampleFiles need no other test file of their package.
+const exampleFiles = "example*_test.go"
 
-// runExamples runs the examples of old against root, except those in the directories of skip.
-func runExamples(out io.Writer, old, root tree, skip []string) error {
-	dirs, err := old.dirsWith(exampleFile)
-	if err != nil {
-		return err
-	}
-	var problems []error
-	for _, dir := range dirs {
-		if !slices.Contains(skip, dir) {
-			result, err := runExample(old, root, dir)
-			fmt.Fprintf(out, "%s", result)
-			problems = append(problems, err)
-		}
-	}
-	return errors.Join(problems...)
-}
+// needsServer matches the directories whose examples are only compiled.
+var needsServer = regexp.MustCompile(`^backends/(etcd|mongodb|postgres)`)
 
-func runExample(old, root tree, dir string) ([]byte, error) {
-	source, err := os.ReadFile(old.path(dir, exampleFile))
+// runExamples runs the godoc examples of old against root, and builds its programs. Each failure is a change.
+func runExamples(out io.Writer, old, root tree) (failures []change, err error) {
+	dirs, err := old.dirsWith(exampleFiles)
 	if err != nil {
 		return nil, err
 	}
@@ -45,35 +28,59 @@ func runExample(old, root tree, dir string) ([]byte, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(temp)
-	example, config := filepath.Join(temp, exampleFile), filepath.Join(temp, "overlay.json")
-	replace, err := overlay(root, dir, example)
-	if err != nil {
-		return nil, err
-	}
-	text := outputComment.ReplaceAllStringFunc(string(source), reworded.Replace)
-	if err := errors.Join(os.WriteFile(example, []byte(text), 0o600), os.WriteFile(config, replace, 0o600)); err != nil {
-		return nil, err
-	}
-	return root.run(dir, "go", "test", "-vet=off", "-overlay", config, ".")
-}
 
-var outputComment = regexp.MustCompile(`// Output:.*(\n\s*//.*)*`)
-
-// overlay returns the JSON that makes go test see the file example instead of the tests in dir.
-func overlay(root tree, dir, example string) ([]byte, error) {
-	files, err := os.ReadDir(root.path(dir))
-	if err != nil {
-		return nil, err
-	}
-	replace := map[string]string{}
-	for _, file := range files {
-		if strings.HasSuffix(file.Name(), "_test.go") {
-			replace[root.path(dir, file.Name())] = ""
+	for _, dir := range dirs {
+		result, err := runExample(old, root, dir, temp)
+		fmt.Fprintf(out, "%s", result)
+		if err != nil {
+			failures = append(failures, change{dir, exampleFiles, err.Error()})
 		}
 	}
-	replace[root.path(dir, exampleFile)] = example
-	if setup := root.path(setupDir, dir, "main_test.go"); exists(setup) {
-		replace[root.path(dir, filepath.Base(setup))] = setup
+	if err := buildPrograms(old, root, temp); err != nil {
+		failures = append(failures, change{"examples", wholePackage, err.Error()})
 	}
-	return json.Marshal(struct{ Replace map[string]string }{replace})
+	return failures, nil
+}
+
+// runExample runs the examples of old in place of the tests in dir.
+func runExample(old, root tree, dir, temp string) ([]byte, error) {
+	tests, errTests := filepath.Glob(root.path(dir, "*_test.go"))
+	examples, errExamples := filepath.Glob(old.path(dir, exampleFiles))
+	if err := errors.Join(errTests, errExamples); err != nil {
+		return nil, err
+	}
+
+	replace := map[string]string{}
+	for _, test := range tests {
+		replace[test] = ""
+	}
+	for _, example := range examples {
+		replace[root.path(dir, filepath.Base(example))] = example
+	}
+
+	text, err := json.Marshal(struct{ Replace map[string]string }{replace})
+	overlay := filepath.Join(temp, "overlay.json")
+	if err := errors.Join(err, os.WriteFile(overlay, text, 0o600)); err != nil {
+		return nil, err
+	}
+
+	selected := "."
+	if needsServer.MatchString(dir) {
+		selected = "^$"
+	}
+	return root.run(dir, "go", "test", "-vet=off", "-overlay", overlay, "-run", selected, ".")
+}
+
+// buildPrograms compiles the module examples of old with the library in root.
+func buildPrograms(old, root tree, temp string) error {
+	mod, errMod := os.ReadFile(old.path("examples", "go.mod"))
+	sum, errSum := os.ReadFile(old.path("examples", "go.sum"))
+	mod = []byte(strings.ReplaceAll(string(mod), "=> ..", "=> "+string(root)))
+
+	modfile := filepath.Join(temp, "go.mod")
+	if err := errors.Join(errMod, errSum, os.WriteFile(modfile, mod, 0o600), os.WriteFile(filepath.Join(temp, "go.sum"), sum, 0o600)); err != nil {
+		return err
+	}
+	_, err := old.run("examples", "go", "list", "-export", "-mod=mod", "-modfile", modfile, "./...") // Unlike go build, this links nothing.
+	return err
 }

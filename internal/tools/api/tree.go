@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/tools/go/packages"
@@ -39,18 +40,21 @@ func exists(name string) bool {
 	return err == nil
 }
 
-// dirsWith returns the public directories that hold a file of this name.
-func (t tree) dirsWith(file string) (dirs []string, err error) {
+// dirsWith returns the public directories that hold a file whose name matches pattern.
+func (t tree) dirsWith(pattern string) (dirs []string, err error) {
 	err = fs.WalkDir(os.DirFS(string(t)), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
 			return err
 		case entry.IsDir() && (entry.Name()[0] == '.' || entry.Name() == "testdata" || !modules.Published("/"+name)):
 			return fs.SkipDir
-		case entry.Name() == file:
+		}
+
+		matches, err := path.Match(pattern, entry.Name())
+		if matches && !slices.Contains(dirs, path.Dir(name)) {
 			dirs = append(dirs, path.Dir(name))
 		}
-		return nil
+		return err
 	})
 	return dirs, err
 }
@@ -80,7 +84,7 @@ func (t tree) load() (api, error) {
 			if len(p.Errors) > 0 {
 				return nil, fmt.Errorf("loading %s: %w", p.PkgPath, p.Errors[0])
 			}
-			if (modules.Published(p.PkgPath) || modules.Stable(p.PkgPath)) && len(p.GoFiles) > 0 {
+			if modules.Published(p.PkgPath) && len(p.GoFiles) > 0 {
 				all[path.Join(dir, strings.TrimPrefix(p.PkgPath, p.Module.Path))] = p.Types
 			}
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,24 +26,19 @@ const core = "github.com/goferry/goferry"
 
 // TestStrangers releases a clone of HEAD, and publishes it in a folder. For each module it then
 // does what a new user would do, with nothing but the published modules: it copies the examples of
-// the module to another module and runs them. It also checks that the modules of the release before
-// work with the core of this release, and copies every example that examples/README.md has steps for.
+// the module to another module and runs them. It also
+// copies every example that examples/README.md has steps for.
 func TestStrangers(t *testing.T) {
 	r := clone(t)
 	before, err := r.lastVersion()
 	assert.Must(t, err)
-	if before == "" {
-		before = r.releaseAfter(t, newestRelease(r.read(t, "CHANGELOG.md")))
-	}
-	latest := r.releaseAfter(t, before)
+	latest := r.releaseAfter(t, cmp.Or(before, newestRelease(r.read(t, "CHANGELOG.md"))))
 
 	tags := strings.Fields(outputOf(t, r, "git", "tag"))
-	tags = slices.DeleteFunc(tags, func(tag string) bool { return path.Base(tag) != before && path.Base(tag) != latest })
+	tags = slices.DeleteFunc(tags, func(tag string) bool { return path.Base(tag) != latest })
 	env := environment(t, r, tags)
 	for _, tag := range tags {
-		if tag != before {
-			t.Run(tag, func(t *testing.T) { stranger(t, env, released(tag), latest) })
-		}
+		t.Run(tag, func(t *testing.T) { stranger(t, env, released(tag)) })
 	}
 
 	guide := readCopyGuide(t, r)
@@ -51,15 +47,12 @@ func TestStrangers(t *testing.T) {
 	}
 }
 
-// stranger runs the examples of a module with this version of the core.
-func stranger(t *testing.T, env []string, m module.Version, version string) {
+// stranger runs the examples of a module.
+func stranger(t *testing.T, env []string, m module.Version) {
 	u := newUser(t, env)
 	u.goTool("get", m.String())
-	if m.Version != version {
-		u.goTool("get", core+"@"+version)
-	}
-	if got := u.goTool("list", "-m", core); got != core+" "+version {
-		t.Errorf("%s comes with %s, want %s", m, got, version)
+	if got := u.goTool("list", "-m", core); got != core+" "+m.Version {
+		t.Errorf("%s comes with %s, want %s", m, got, m.Version)
 	}
 	if strings.Contains(m.Path, "/cmd/") { // A command has no examples: it is built.
 		u.goTool("get", "-tool", m.String())
@@ -70,7 +63,7 @@ func stranger(t *testing.T, env []string, m module.Version, version string) {
 	copyExamples(t, u.goTool("list", "-m", "-f", "{{.Dir}}", m.Path), u.dir)
 	u.goTool("mod", "tidy")
 	t.Log(u.goTool("test", "-vet=off", "./..."))
-	if m.Path == core+"/backends/sqlite" && m.Version == version {
+	if m.Path == core+"/backends/sqlite" {
 		u.writesToSQLite()
 	}
 }
