@@ -1,13 +1,10 @@
 package postgres_test
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -20,7 +17,6 @@ import (
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
-	"github.com/goferry/goferry/internal/testenv/released"
 )
 
 func ownServer(t *testing.T, settings ...string) *pgserver.Server {
@@ -63,52 +59,6 @@ func (m *migration) wait(t *testing.T) error {
 	t.Helper()
 	storetest.Until(t, "the end of the migration", func() bool { return len(m.done) > 0 })
 	return <-m.done
-}
-
-// Law LiveMigration: no write of the previous schema's release fails or is lost. The test has its
-// own server, because the writers need many connections.
-func TestMigrateUnderWriters(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("builds an earlier release")
-	}
-	program := released.Build(t, "b655c3ea56381236e0f6e102f4e5f9ae69707a97", "backends/postgres", assert.Value(filepath.Abs("testdata/writers/main.go")))
-	own := ownServer(t)
-	var complaints strings.Builder
-	writers := exec.CommandContext(t.Context(), program, own.ConnString("postgres"), "goferry")
-	writers.Stderr = &complaints
-	in, out := assert.Value(writers.StdinPipe()), assert.Value(writers.StdoutPipe())
-	assert.Must(t, writers.Start())
-	var committed atomic.Int64
-	var started, ended atomic.Bool
-	go func() {
-		defer ended.Store(true)
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			if lines.Text() == "started" {
-				started.Store(true)
-			} else {
-				committed.Add(1)
-			}
-		}
-	}()
-	awaitCommits := func() {
-		want := committed.Load() + 200
-		storetest.Until(t, "commits", func() bool { return ended.Load() || started.Load() && committed.Load() >= want })
-	}
-	awaitCommits()
-	m := startMigration(t.Context(), t, own.ConnString("postgres"), postgres.Config{})
-	assert.Must(t, m.wait(t))
-	t.Logf("%d attempts timed out", m.timeouts.Load())
-	awaitCommits()
-	assert.Must(t, in.Close())
-	storetest.Until(t, "the end of the writers", ended.Load)
-	if err := writers.Wait(); err != nil {
-		t.Fatalf("writers: %v: %s", err, &complaints)
-	}
-	db := open(t, newPool(t, own.ConnString("postgres"), nil), postgres.Config{})
-	var entries, projected int64
-	assert.Must(t, db.Pool().QueryRow(t.Context(), "SELECT count(*), (SELECT sum(shown) FROM goferry.mark) FROM goferry.entry").Scan(&entries, &projected))
-	assert.Equal(t, printed(entries, projected), fmt.Sprint(committed.Load(), committed.Load()))
 }
 
 // Law LiveMigration: whichever table a writer has begun with, it gets the others while a migration

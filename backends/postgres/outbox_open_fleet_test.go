@@ -113,14 +113,14 @@ func TestOpenOutboxBesideOtherOptions(t *testing.T) {
 	})
 }
 
-// Open replaces a program of the last release without it, and the deployment is then rolled back.
+// Open replaces a program of the previous release that does not use it, and the deployment is then rolled back.
 func TestOpenOutboxInARollingDeployment(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("builds an earlier release")
 	}
 	source := assert.Value(filepath.Abs("testdata/payer/main.go"))
-	program := released.Build(t, "33ba6ee43cd4e9f947c7107af28ca88b1fa0aa8b", "backends/postgres", source)
+	program := released.Build(t, released.Previous, "backends/postgres", source)
 
 	for name, storeOf := range receiptStores {
 		for _, oldConfig := range []string{"empty", "cached", "shared"} {

@@ -2,8 +2,6 @@ package postgres_test
 
 import (
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"sync"
 	"testing"
 
@@ -13,7 +11,6 @@ import (
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
-	"github.com/goferry/goferry/internal/testenv/released"
 )
 
 // These tests give the sequence of fences a new file while processes keep running.
@@ -169,37 +166,4 @@ func TestOpenOutboxOutlivesANewSalt(t *testing.T) {
 	rewrite := func() { run(t, admin, db.In(rewriteSequence)) }
 
 	outlives(t, db, rewrite, rewrite, rewrite)
-}
-
-// The release computes its salt from the sequence's OID. Once the sequence has a new file, the two builds therefore see
-// different fences for the same record.
-func TestOpenOutboxBesideAnotherSalt(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("builds an earlier release")
-	}
-	source := assert.Value(filepath.Abs("testdata/payer/main.go"))
-	program := released.Build(t, "84e683668c92a5a0cfb90767980a9c023afa36f9", "backends/postgres", source)
-
-	for name, storeOf := range receiptStores {
-		for _, oldConfig := range []string{"cached", "shared"} {
-			t.Run(name+"/"+oldConfig, func(t *testing.T) {
-				load, s := newPaymentLoad(t), storeOf.inNewSchema(t)
-				connString := server.ConnString("postgres") + " application_name=" + s.name()
-				current := load.start("current", s.open(t))
-				old := load.startProcess(exec.CommandContext(t.Context(), program, connString, s.config.Schema, name, oldConfig))
-
-				run(t, admin, fmt.Sprintf("ALTER SEQUENCE %q.fence CACHE 1", s.config.Schema))
-				old.awaitProgress()
-				current.awaitProgress()
-				old.stop()
-				current.stop()
-
-				if oldConfig == "shared" { // The other does not queue for its keys.
-					assert.Equal(t, load.failures.Load(), 0)
-				}
-				load.verify(s.leftByWriter(t, ""))
-			})
-		}
-	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -120,25 +119,20 @@ func TestALateReplyKeepsACancellation(t *testing.T) {
 	})
 }
 
-// withRelease returns this test program, built with the library of a release.
-func withRelease(t *testing.T, commit string) string {
-	dir := filepath.Join(must(released.Extract("../..", commit, must(released.Cache()))), "examples", "orders")
-	files := map[string]string{filepath.Join(dir, "saga_test.go"): ""}
-	for _, name := range []string{"main.go", "main_test.go"} {
-		files[filepath.Join(dir, name)] = must(filepath.Abs(name))
-	}
-	overlay, program := filepath.Join(t.TempDir(), "overlay.json"), filepath.Join(t.TempDir(), "orders")
-	must(0, os.WriteFile(overlay, must(json.Marshal(map[string]any{"Replace": files})), 0o600))
-	must(released.Run(dir, "go", "test", "-c", "-vet=off", "-buildvcs=false", "-overlay", overlay, "-o", program))
+// previousBuild returns this test program as the previous release has it.
+func previousBuild(t *testing.T) string {
+	dir := filepath.Join(must(released.Extract("../..", released.Previous, must(released.Cache()))), "examples", "orders")
+	program := filepath.Join(t.TempDir(), "orders")
+	must(released.Run(dir, "go", "test", "-c", "-vet=off", "-buildvcs=false", "-o", program))
 	return program
 }
 
-// The processes go through a rolling upgrade from 0.6 and a change of a rule, each with a rollback.
+// The processes go through a rolling upgrade and a change of a rule, each with a rollback.
 func TestKillsConserveMoneyAndStock(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts processes and database servers")
 	}
-	old, current, changed := []string{withRelease(t, "c35639574c54524aad270bc1ffc20afe4fa59bbf")}, os.Args[:1], []string{os.Args[0], "changed"}
+	old, current, changed := []string{previousBuild(t)}, os.Args[:1], []string{os.Args[0], "changed"}
 	for name, start := range map[string]func(t *testing.T) string{
 		"sqlite":   func(t *testing.T) string { return filepath.Join(t.TempDir(), "orders.db") },
 		"postgres": func(t *testing.T) string { return instances.Postgres(t).ConnString("postgres") },

@@ -2,8 +2,8 @@ package main
 
 import "encoding/json"
 
-// Account is the state of a log. Until its first rejection it is stored as a bare balance, the
-// format of earlier builds of this service. A new service needs neither JSON method.
+// Account is the state of a log. Earlier builds of this service stored it as a bare balance.
+// A new service needs no UnmarshalJSON.
 type Account struct {
 	Balance int64 `json:"balance"`
 	// Rejected counts the entries that have no statement line, so that line numbers have no gaps.
@@ -12,14 +12,6 @@ type Account struct {
 
 // accountFields is an Account without its methods.
 type accountFields Account
-
-// MarshalJSON implements [json.Marshaler].
-func (a Account) MarshalJSON() ([]byte, error) {
-	if a.Rejected == 0 {
-		return json.Marshal(a.Balance)
-	}
-	return json.Marshal(accountFields(a))
-}
 
 // UnmarshalJSON implements [json.Unmarshaler].
 func (a *Account) UnmarshalJSON(data []byte) error {

@@ -14,8 +14,6 @@ import (
 	"github.com/goferry/goferry/internal/testenv/released"
 )
 
-const previousRelease = "c60905908ba96b5a501cd7a68f856ad258dfccff"
-
 // Two instances of the previous release are replaced under load, one after the other. In between,
 // both builds write the same wallets and deliver each other's transfers.
 func TestRollingUpgrade(t *testing.T) {
@@ -23,7 +21,7 @@ func TestRollingUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds an earlier release")
 	}
-	old := released.Build(t, previousRelease, "examples/wallet", ".")
+	old := released.Build(t, released.Previous, "examples/wallet", ".")
 	current := program(t)
 	store := "postgres:///?" + strings.ReplaceAll(instances.Postgres(t).ConnString("postgres"), " ", "&")
 	b := &books{load: load{Pair: instances.StartPairOf(t, old, store)}, balances: map[string]int64{}}
