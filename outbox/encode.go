@@ -110,12 +110,17 @@ func (p *pipeline[S, I, Row]) checkFitsAlone(added []Entry[Row], outbox encodedO
 	return newRowsError(limit, oversized)
 }
 
+// hugeBytes is the estimated size above which a row is refused without being encoded.
+func (c Config) hugeBytes() int {
+	// The margin keeps the estimate from refusing a row that fits, such as raw JSON that loses its indentation.
+	const margin = 16
+	return margin * min(max(c.MaxBytes, defaultMaxBytes), math.MaxInt/margin)
+}
+
 // refuseHuge fails permanently if one of added is so far above [Config].MaxBytes that it need not be encoded, which would
 // take several times its size in memory. It cannot see into a type that marshals itself.
 func (p *pipeline[S, I, Row]) refuseHuge(added []Entry[Row]) error {
-	// The margin keeps the estimate from refusing a row that fits, such as raw JSON that loses its indentation.
-	const margin = 16
-	huge := margin * min(max(p.config.MaxBytes, defaultMaxBytes), math.MaxInt/margin)
+	huge := p.config.hugeBytes()
 
 	var oversized []string
 	for i := range added {

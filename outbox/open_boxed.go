@@ -5,6 +5,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 )
 
 // This file lets all outboxes share one instantiation of the ferry: see outbox/DESIGN.md#compile-time.
@@ -19,10 +20,13 @@ type box[I, O any] struct {
 	output O // The caller may read it only if the ferry has returned this box.
 }
 
+// boxInput copies the buffers of input too, because its batch may use them after the caller has given up.
+func boxInput[I, O any](input I) any { return &box[I, O]{input: deepcopy.Input(input)} }
+
 func boxAll[I, O any](inputs []I) []any {
 	boxes := make([]any, len(inputs))
 	for i, input := range inputs {
-		boxes[i] = &box[I, O]{input: input}
+		boxes[i] = boxInput[I, O](input)
 	}
 	return boxes
 }

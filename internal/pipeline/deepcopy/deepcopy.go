@@ -1,5 +1,5 @@
 // Package deepcopy copies the values that are passed to views, so that a view which modifies its
-// arguments affects neither the log nor another view.
+// arguments affects neither the log nor another view. It also keeps an outbox's inputs and rows apart from its state.
 package deepcopy
 
 import (
@@ -23,7 +23,7 @@ func Copy[T any](value T) (_ T, complete bool) {
 
 	var c copier
 	copied := new(value) // The address of value would move it to the heap for flat types too.
-	c.detach(reflect.ValueOf(copied).Elem())
+	c.detachTarget(copied)
 	return *copied, !c.shared
 }
 
@@ -39,6 +39,15 @@ func CopyAll[T any](values []T) (_ []T, complete bool) {
 type copier struct {
 	copies map[reference]reflect.Value // the copy of each reference seen so far, so that cycles end
 	shared bool                        // Some part of the value could not be copied.
+
+	// For [Row] and [State].
+	memory   *Memory
+	forState bool
+	unstored bool // Some part of the value refers to memory that is not stored.
+
+	// For [Input].
+	forInput bool
+	depth    int // the references on the way to the current part of the value
 }
 
 // reference identifies a pointer, a map or a slice.
@@ -48,11 +57,22 @@ type reference struct {
 	length  int
 }
 
+func referenceOf(v reflect.Value) reference {
+	ref := reference{typ: v.Type(), address: v.Pointer()}
+	if v.Kind() == reflect.Slice {
+		ref.length = v.Len()
+	}
+	return ref
+}
+
+func (c *copier) detachTarget(pointer any) { c.detach(reflect.ValueOf(pointer).Elem()) }
+
 // detach replaces everything that v refers to with a copy. It sets c.shared if it has to leave something shared.
 func (c *copier) detach(v reflect.Value) {
 	switch kind := v.Kind(); {
 	case IsFlat(v.Type()):
 		// v refers to no mutable memory.
+	case c.memory != nil && c.detachStored(v), c.forInput && c.detachForInput(v):
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
 			c.detach(v.Field(i))
@@ -80,8 +100,7 @@ func (c *copier) detachElements(v reflect.Value) {
 
 // copyOf returns a deep copy of v, which need not be settable.
 func (c *copier) copyOf(v reflect.Value) reflect.Value {
-	fresh := reflect.New(v.Type()).Elem()
-	fresh.Set(v)
+	fresh := variableOf(v)
 	c.detach(fresh)
 	return fresh
 }
@@ -89,58 +108,29 @@ func (c *copier) copyOf(v reflect.Value) reflect.Value {
 // detachReference makes the pointer, slice or map v refer to a deep copy of its target. A copy is remembered before
 // its contents are detached, so a cycle leads back to the copy.
 func (c *copier) detachReference(v reflect.Value) {
-	ref := reference{typ: v.Type(), address: v.Pointer()}
-	if v.Kind() == reflect.Slice {
-		ref.length = v.Len()
-	}
-
 	// A slice of flat elements cannot be part of a cycle, so its copy need not be remembered.
-	if v.Kind() == reflect.Slice && IsFlat(ref.typ.Elem()) {
-		fresh := reflect.MakeSlice(ref.typ, ref.length, ref.length)
-		reflect.Copy(fresh, v)
-		v.Set(fresh)
+	if v.Kind() == reflect.Slice && IsFlat(v.Type().Elem()) {
+		v.Set(shallowCopy(v))
 		return
 	}
 
+	ref := referenceOf(v)
 	fresh, seen := c.copies[ref]
 	switch {
 	case seen:
 		// Use the same copy again.
 	case v.Kind() == reflect.Pointer:
-		fresh = c.remember(ref, reflect.New(ref.typ.Elem()))
-		fresh.Elem().Set(v.Elem())
+		fresh = c.remember(ref, shallowCopy(v))
 		c.detach(fresh.Elem())
 	case v.Kind() == reflect.Slice:
-		fresh = reflect.MakeSlice(ref.typ, ref.length, ref.length)
-		reflect.Copy(fresh, v)
-		if !IsFlat(ref.typ.Elem()) {
-			c.detachElements(c.remember(ref, fresh))
-		}
+		fresh = c.remember(ref, shallowCopy(v))
+		c.detachElements(fresh)
 	default:
 		fresh = c.remember(ref, reflect.MakeMapWithSize(ref.typ, v.Len()))
 		c.shared = c.shared || !IsFlat(ref.typ.Key())
-		c.copyEntries(fresh, v)
+		copyEntries(fresh, v, c.detach)
 	}
 	v.Set(fresh)
-}
-
-// copyEntries copies the entries of the map from into the map to, with deep copies of the elements. It reuses one
-// key and one element, which saves three allocations for each entry.
-func (c *copier) copyEntries(to, from reflect.Value) {
-	key := reflect.New(to.Type().Key()).Elem()
-	element := reflect.New(to.Type().Elem()).Elem()
-	flat := IsFlat(element.Type())
-
-	for entries := from.MapRange(); entries.Next(); {
-		key.SetIterKey(entries)
-		element.SetIterValue(entries)
-
-		if !flat {
-			c.detach(element)
-		}
-
-		to.SetMapIndex(key, element)
-	}
 }
 
 // remember records fresh as the copy of ref, and returns it.

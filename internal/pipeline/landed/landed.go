@@ -8,9 +8,10 @@ package landed
 // That the IDs are stored proves nothing, because another process may have stored the same inputs in another order.
 type Proof[R any, ID comparable, S any] func(env R, read, next, now S) []ID
 
-// Slot is embedded in a FoldWrite, and holds its proof.
+// Slot is embedded in a FoldWrite, and holds its proof and its [Stepper].
 type Slot[R any, ID comparable, S any] struct {
-	proof Proof[R, ID, S]
+	proof   Proof[R, ID, S]
+	stepper any
 }
 
 func (s *Slot[R, ID, S]) landedSlot() *Slot[R, ID, S] { return s }

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/outbox"
+)
+
+// sale is an input of BenchmarkRejections.
+type sale struct {
+	ID, Item string
+	Valid    bool
+}
+
+var errInvalidSale = errors.New("the sale is invalid")
+
+// BenchmarkRejections reports what an input costs an outbox in memory, in batches of 256. The ratio compares that with a fold
+// of the same functions, which applies each input once and undoes nothing. The two take turns.
+func BenchmarkRejections(b *testing.B) {
+	count := func(sold int, s sale) (int, int, error) {
+		if !s.Valid {
+			return sold, 0, errInvalidSale
+		}
+		return sold + 1, sold, nil
+	}
+	checkFirst := func(sold map[string]int, s sale) (map[string]int, int, error) {
+		if !s.Valid {
+			return sold, 0, errInvalidSale
+		}
+		sold[s.Item]++
+		return sold, sold[s.Item], nil
+	}
+	changeFirst := func(sold map[string]int, s sale) (map[string]int, int, error) {
+		sold[s.Item]++
+		if !s.Valid {
+			return sold, 0, errInvalidSale
+		}
+		return sold, sold[s.Item], nil
+	}
+
+	for _, rejected := range []int{0, 1, 25, 256} {
+		b.Run(fmt.Sprintf("flat/%d rejected", rejected), func(b *testing.B) { compareWithPlainFold(b, 0, count, rejected) })
+
+		for _, entries := range []int{20, 10_000} {
+			sold := make(map[string]int, entries)
+			for i := range entries {
+				sold["item-"+strconv.Itoa(i)] = i
+			}
+
+			name := fmt.Sprintf("%d entries/%d rejected", entries, rejected)
+			b.Run(name, func(b *testing.B) { compareWithPlainFold(b, sold, checkFirst, rejected) })
+			if rejected > 0 {
+				b.Run(name+" after a change", func(b *testing.B) { compareWithPlainFold(b, sold, changeFirst, rejected) })
+			}
+		}
+	}
+}
+
+func compareWithPlainFold[S any](b *testing.B, start S, step func(S, sale) (S, int, error), rejected int) {
+	write := outbox.New(func(s sale) string { return s.ID }, step, outbox.Config{})
+	plain := write
+	plain.Fold = fold.New[error](write.Fold.ID, write.Fold.Read, write.Fold.Step, write.Fold.Write, write.Fold.Retry).For(write.Fold.ReadFor)
+
+	batch := make([]sale, 256)
+	for i := range batch {
+		batch[i] = sale{ID: strconv.Itoa(i), Item: "item-" + strconv.Itoa(i%20), Valid: true}
+	}
+	for i := range rejected {
+		batch[(2*i+1)*len(batch)/(2*rejected)].Valid = false
+	}
+
+	var times, ratios []float64
+	var allocations uint64
+	for b.Loop() {
+		plainTook, _ := timeOneBatch(b, plain, start, batch)
+		took, allocated := timeOneBatch(b, write, start, batch)
+
+		times = append(times, float64(took)/float64(len(batch)))
+		ratios = append(ratios, float64(took)/float64(plainTook))
+		allocations = allocated
+	}
+
+	slices.Sort(times)
+	slices.Sort(ratios)
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(times[len(times)/2], "ns/input")
+	b.ReportMetric(float64(allocations)/float64(len(batch)), "allocs/input")
+	b.ReportMetric(ratios[len(ratios)/2], "ratio")
+}
+
+// timeOneBatch stores start in a new table, and measures one call.
+func timeOneBatch[S any](b *testing.B, write outbox.Pipeline[S, sale, int], start S, batch []sale) (took time.Duration, allocations uint64) {
+	table := outbox.InMemory[int]()
+	var read outbox.Record[S, int]
+	_, err := write.Fold.Write(table, b.Context(), "shop", read, outbox.Record[S, int]{State: start})
+	if err != nil {
+		b.Fatal(err)
+	}
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	began := time.Now()
+	_, err = write.Provide(table).Call(b.Context(), "shop", batch)
+	took = time.Since(began)
+	runtime.ReadMemStats(&after)
+
+	if err != nil {
+		b.Fatal(err)
+	}
+	return took, after.Mallocs - before.Mallocs
+}
