@@ -107,7 +107,7 @@ func TestAHugeRowIsNeverEncoded(t *testing.T) {
 	assert.Equal(t, *huge.Encodings, 0)
 
 	assert.NoError(t, call(math.MaxInt, huge))
-	assert.NoError(t, call(100, memo{Raw: json.RawMessage(strings.Repeat(" ", 1<<20) + "1")}))
+	assert.NoError(t, call(100, memo{ID: "c", Raw: json.RawMessage(strings.Repeat(" ", 1<<20) + "1")}))
 }
 
 func TestARowMayLookLikeTheEndOfTheOutbox(t *testing.T) {

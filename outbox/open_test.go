@@ -168,8 +168,8 @@ func TestAnOpenOutbox_AnEmptyKeyOrIDFailsAlone(t *testing.T) {
 		assert.Equal(t, assert.Value(o.State(t.Context(), "k")).Entries, 3)
 		assert.Equal(t, assert.Value(o.State(t.Context(), "")).Entries, 0)
 
-		_, err := l.write.Provide(l.table).Call(t.Context(), "", []Payment{{}})
-		assert.NoError(t, err) // The parts take both.
+		_, err := l.write.Provide(l.table).Call(t.Context(), "", []Payment{{ID: "g"}})
+		assert.NoError(t, err) // The parts take the empty key.
 	})
 }
 

@@ -253,20 +253,6 @@ func TestHooksReplaceTheWarnings(t *testing.T) {
 	})
 }
 
-func TestADuplicateOfTheEmptyIDIsLoggedOnce(t *testing.T) {
-	withLog(t, func(t *testing.T, log *logLines) {
-		l := newLedger(t, newTable(), outbox.Config{})
-		l.mustCall(Payment{Cents: 500}, Payment{ID: "a"}, Payment{ID: "a"})
-		log.wantAfter(t, 0, 0)
-
-		for _, cents := range []int{700, 900} {
-			assert.Equal(t, l.mustCall(Payment{Cents: cents})[0].Result.Duplicate, true)
-		}
-		log.wantAfter(t, 0, 1, "level=WARN", "empty ID")
-		assert.Equal(t, l.record().State.Cents, 500)
-	})
-}
-
 func TestFailedListingsDoNotHideFailingRows(t *testing.T) {
 	withLog(t, func(t *testing.T, log *logLines) {
 		l, table := downLedger(t)

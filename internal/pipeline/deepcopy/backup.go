@@ -24,13 +24,14 @@ func (m *Memory) Backup(inputs reflect.Value) Backup {
 	}
 
 	b := Backup{memory: m, seen: make(map[reference]bool, inputs.Len())}
-	b.saveElements(inputs, place{private: true})
+	b.saveElements(inputs, place{whole: true, private: true})
 	return b
 }
 
 // place is where in an input a value lies.
 type place struct {
-	depth int // the references on the way
+	depth int  // the references on the way
+	whole bool // The value is the input itself.
 
 	// private says that unexported fields count. They do not behind a pointer that may be a client or a logger.
 	private bool
@@ -44,6 +45,7 @@ func (b *Backup) save(v reflect.Value, at place) {
 
 	switch v.Kind() {
 	case reflect.Struct:
+		at.whole = false
 		for i := range v.NumField() {
 			field := v.Field(i)
 			if field.CanSet() || at.private {
@@ -82,7 +84,8 @@ func (b *Backup) saveReference(v reflect.Value, at place) {
 		b.parts = append(b.parts, savedPart{live: variableOf(v), saved: shallowCopy(v)})
 	}
 
-	isInput := at.depth == 0
+	isInput := at.whole
+	at.whole = false
 	at.depth++
 
 	switch {
