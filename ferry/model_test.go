@@ -9,6 +9,7 @@ import (
 	"math"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -730,6 +731,9 @@ func told(p *parcel, out int, err error) string {
 	if _, ok := errors.AsType[*ferry.CountError](err); ok {
 		return fate + "count"
 	}
+	if strings.Contains(err.Error(), "the batch was not split") {
+		return fate + "not split"
+	}
 	for reason, name := range map[error]string{
 		context.Canceled: "canceled", ferry.ErrClosed: "closed", ferry.ErrStillOut: "still out",
 		ferry.ErrGoexit: "goexit", ferry.ErrWeight: "weight", errBoom: "boom", errTooMuch: "too much",
@@ -865,6 +869,8 @@ func (m *machine) complete(t *rapid.T) {
 		m.returned(c, "ok")
 	case how == "rejected" && (!m.keyless || len(got) == 1):
 		m.returned(c, "not written: too large")
+	case how == "rejected" && !m.lookup:
+		m.returned(c, "unknown: not split")
 	case how != "split" && how != "rejected":
 		m.returned(c, how)
 	case len(got) == 1:

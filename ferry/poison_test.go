@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,6 +32,14 @@ func (s *pickyStore) putMany(_ context.Context, keys []int) ([]int, error) {
 	s.requests.Add(1)
 	if slices.Contains(keys, poison) {
 		return nil, s.err
+	}
+	return keys, nil
+}
+
+// putOrDivide is putMany with an error that asks for a split.
+func (s *pickyStore) putOrDivide(ctx context.Context, keys []int) ([]int, error) {
+	if _, err := s.putMany(ctx, keys); err != nil {
+		return nil, splittable{err}
 	}
 	return keys, nil
 }
@@ -92,7 +99,7 @@ func TestPoisonAcrossKeys_APipelineFailsOnlyForThePoisonKey(t *testing.T) {
 				getMany = picky.getMany
 			}
 			cfg := ferry.Config{MaxInFlight: 2, MaxBatch: 100, Linger: ms}
-			env := sharedRequests{ferry.Lookup(cfg, getMany), ferry.Keyless(cfg, picky.putMany)}
+			env := sharedRequests{ferry.Lookup(cfg, getMany), ferry.Keyless(cfg, picky.putOrDivide)}
 			lanes := ferry.PerKey(ferry.Config{MaxInFlight: 256}, same, write.Provide(env).Call)
 
 			_, errs := lanes.SubmitAll(t.Context(), upTo(100))
@@ -100,6 +107,7 @@ func TestPoisonAcrossKeys_APipelineFailsOnlyForThePoisonKey(t *testing.T) {
 			assert.EqualSlices(t, failedInputs(upTo(100), errs), []int{poison})
 			assert.ErrorIs(t, errs[poison], backends.ErrTooLarge)
 			assert.Equal(t, failure.IsPermanent(errs[poison]) && failure.IsNotWritten(errs[poison]), true)
+			assert.Equal(t, failure.IsBadInput(errs[poison]), true)
 			assert.Equal(t, picky.requests.Load() <= 16, true) // Two for each of seven halvings, and the first.
 			assert.Must(t, errors.Join(lanes.Close(t.Context()), env.reads.Close(t.Context()), env.writes.Close(t.Context())))
 		})
@@ -118,108 +126,124 @@ type maybeWritten struct{ error }
 func (e maybeWritten) Unwrap() error  { return e.error }
 func (maybeWritten) NotWritten() bool { return false }
 
-// A write is repeated only if the error says that the whole batch was not written. A lookup can always be repeated.
+// A write is repeated only if the error asks for that. A lookup can always be repeated.
 func TestPoisonAcrossKeys_WhichErrorsSplitABatch(t *testing.T) {
 	t.Parallel()
+	type result int
+	const (
+		split     result = iota // Only the poison fails.
+		passedOn                // All callers get the error as it is.
+		undivided               // All callers get an unknown outcome that is not permanent.
+	)
 	tests := map[string]struct {
 		err             error
-		keyless, lookup bool
+		keyless, lookup result
 	}{
-		"rejected":                     {errTooLarge, true, true},
-		"rejected and wrapped":         {fmt.Errorf("put: %w", errTooLarge), true, true},
-		"permanent, maybe written":     {backends.ErrTooLarge, false, true},
-		"permanent, unknown":           {&backends.Error{Class: backends.ErrUnknown, Err: backends.ErrTooLarge}, false, false},
-		"rejected, then unknown":       {maybeWritten{errTooLarge}, false, true},
-		"joined":                       {errors.Join(errTooLarge, errTooLarge), false, true},
-		"of another ferry":             {&ferry.Error{Sent: true, Err: errTooLarge}, false, true},
-		"indivisible in another ferry": {&ferry.Error{Sent: true, Err: indivisible{errTooLarge}}, false, false},
-		"of a closed ferry":            {&ferry.Error{Err: ferry.ErrClosed}, false, false},
-		"indivisible":                  {indivisible{errTooLarge}, false, false},
-		"indivisible, of another one":  {indivisible{&ferry.Error{Err: errTooLarge}}, false, false},
-		"divisible, not permanent":     {splittable{errTooManyRequests}, true, true},
-		"throttled":                    {errTooManyRequests, false, false},
-		"unknown":                      {errBoom, false, false},
+		"rejected":                     {errTooLarge, undivided, split},
+		"rejected and wrapped":         {fmt.Errorf("put: %w", errTooLarge), undivided, split},
+		"permanent, maybe written":     {backends.ErrTooLarge, passedOn, split},
+		"permanent, unknown":           {&backends.Error{Class: backends.ErrUnknown, Err: backends.ErrTooLarge}, passedOn, passedOn},
+		"rejected, then unknown":       {maybeWritten{errTooLarge}, passedOn, split},
+		"joined":                       {errors.Join(errTooLarge, errTooLarge), undivided, split},
+		"of another ferry":             {&ferry.Error{Sent: true, Err: errTooLarge}, undivided, split},
+		"indivisible in another ferry": {&ferry.Error{Sent: true, Err: indivisible{errTooLarge}}, undivided, passedOn},
+		"divisible in another ferry":   {&ferry.Error{Sent: true, Err: splittable{errTooLarge}}, split, split},
+		"of a closed ferry":            {&ferry.Error{Err: ferry.ErrClosed}, undivided, passedOn},
+		"indivisible":                  {indivisible{errTooLarge}, passedOn, passedOn},
+		"indivisible, of another one":  {indivisible{&ferry.Error{Err: errTooLarge}}, passedOn, passedOn},
+		"divisible":                    {splittable{errTooLarge}, split, split},
+		"divisible, not permanent":     {splittable{errTooManyRequests}, split, split},
+		"throttled":                    {errTooManyRequests, passedOn, passedOn},
+		"unknown":                      {errBoom, passedOn, passedOn},
 	}
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			inputs := []int{1, poison, 3, 4}
-			want := map[bool][]int{true: {poison}, false: inputs}
+			check := func(errs []error, want result) {
+				t.Helper()
+				wantFailed := inputs
+				if want == split {
+					wantFailed = []int{poison}
+				}
+				assert.EqualSlices(t, failedInputs(inputs, errs), wantFailed)
+
+				asItIs := want != undivided
+				assert.ErrorContains(t, errs[1], tt.err.Error())
+				assert.Equal(t, errors.Is(errs[1], tt.err), asItIs)
+				assert.Equal(t, failure.IsNotWritten(errs[1]), asItIs && failure.IsNotWritten(tt.err))
+				assert.Equal(t, failure.IsPermanent(errs[1]), asItIs && failure.IsPermanent(tt.err))
+			}
 			store := &pickyStore{err: tt.err}
 
 			keyless := ferry.Keyless(ferry.Config{}, store.putMany)
 			_, errs := keyless.SubmitAll(t.Context(), inputs)
-			assert.EqualSlices(t, failedInputs(inputs, errs), want[tt.keyless])
-			assert.ErrorIs(t, errs[1], tt.err)
+			check(errs, tt.keyless)
 
 			lookup := ferry.Lookup(ferry.Config{}, store.getMany)
 			_, errs = lookup.SubmitAll(t.Context(), inputs)
-			assert.EqualSlices(t, failedInputs(inputs, errs), want[tt.lookup])
-			assert.ErrorIs(t, errs[1], tt.err)
+			check(errs, tt.lookup)
 
 			assert.Must(t, errors.Join(keyless.Close(t.Context()), lookup.Close(t.Context())))
 		})
 	}
 }
 
-// The function writes in chunks of two, and returns the outputs so far with the store's error.
+// The function writes in chunks of two, and stops at the store's first error.
 func TestPoisonAcrossKeys_EarlierChunksAreNotWrittenAgain(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct{ inputs, written []int }{
 		"the last chunk is rejected":  {[]int{1, 2, 3, 4, poison}, []int{1, 2, 3, 4}},
 		"a middle chunk is rejected":  {[]int{1, 2, poison, 4, 5, 6}, []int{1, 2}},
-		"the first chunk is rejected": {[]int{poison, 2, 3, 4}, []int{2, 3, 4}},
+		"the first chunk is rejected": {[]int{poison, 2, 3, 4}, nil},
+	}
+	outputs := map[string]func(written, inputs []int) []int{
+		"no outputs":                   func(_, _ []int) []int { return nil },
+		"the outputs so far":           func(written, _ []int) []int { return written },
+		"a slice allocated in advance": func(_, inputs []int) []int { return make([]int, len(inputs)) },
 	}
 	for name, tt := range tests {
-		assert.RunInBubble(t, name, func(t *testing.T) {
-			var written []int
-			f := ferry.Keyless(ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) (outs []int, _ error) {
-				for chunk := range slices.Chunk(inputs, 2) {
-					if slices.Contains(chunk, poison) {
-						return outs, errTooLarge
+		for returning, outputsOf := range outputs {
+			assert.RunInBubble(t, name+", "+returning, func(t *testing.T) {
+				var written []int
+				f := ferry.Keyless(ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) ([]int, error) {
+					for chunk := range slices.Chunk(inputs, 2) {
+						if slices.Contains(chunk, poison) {
+							return outputsOf(written, inputs), errTooLarge
+						}
+						written = append(written, chunk...)
 					}
-					written = append(written, chunk...)
-					outs = append(outs, chunk...)
+					return inputs, nil
+				})
+
+				_, errs := f.SubmitAll(t.Context(), tt.inputs)
+
+				assert.EqualSlices(t, written, tt.written)
+				for _, err := range errs {
+					assert.ErrorContains(t, err, "failure.Divisible")
+					assert.Equal(t, failure.IsNotWritten(err), false)
 				}
-				return outs, nil
+				assert.Must(t, f.Close(t.Context()))
 			})
-
-			_, errs := f.SubmitAll(t.Context(), tt.inputs)
-
-			assert.EqualSlices(t, written, tt.written)
-			assert.ErrorIs(t, errs[slices.Index(tt.inputs, poison)], errTooLarge)
-			assert.Must(t, f.Close(t.Context()))
-		})
+		}
 	}
 }
 
-func TestPoisonAcrossKeys_OnlyPartialOutputsPreventASplit(t *testing.T) {
+func TestPoisonAcrossKeys_ADivisibleErrorSplitsWhateverTheOutputs(t *testing.T) {
 	t.Parallel()
 	inputs := []int{1, 2, poison, 4}
-	tests := map[string]struct {
-		outputs int // at most
-		err     error
-		failed  []int
-	}{
-		"an empty slice":               {0, errTooLarge, []int{poison}},
-		"one output":                   {1, errTooLarge, inputs},
-		"a slice allocated in advance": {4, errTooLarge, []int{poison}},
-		"the error asks for a split":   {1, splittable{errTooLarge}, []int{poison}},
-	}
-	for name, tt := range tests {
-		assert.RunInBubble(t, name, func(t *testing.T) {
+	for _, outputs := range []int{0, 1, len(inputs)} {
+		assert.RunInBubble(t, fmt.Sprint(outputs, " outputs"), func(t *testing.T) {
 			f := ferry.Keyless(ferry.Config{}, func(_ context.Context, batch []int) ([]int, error) {
 				if slices.Contains(batch, poison) {
-					return make([]int, min(tt.outputs, len(batch))), tt.err
+					return make([]int, min(outputs, len(batch))), splittable{errTooLarge}
 				}
 				return batch, nil
 			})
 
 			_, errs := f.SubmitAll(t.Context(), inputs)
 
-			assert.EqualSlices(t, failedInputs(inputs, errs), tt.failed)
-			assert.ErrorIs(t, errs[2], errTooLarge)
-			saysWhy := strings.Contains(errs[2].Error(), "not split, because the call also returned outputs for 1 of its 4 inputs")
-			assert.Equal(t, saysWhy, len(tt.failed) > 1)
+			assert.EqualSlices(t, failedInputs(inputs, errs), []int{poison})
+			assert.Equal(t, failure.IsBadInput(errs[2]), true)
 			assert.Must(t, f.Close(t.Context()))
 		})
 	}
@@ -297,7 +321,7 @@ func TestPoisonAcrossKeys_AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
 			assert.Equal(t, is, b.Split)
 			divisible = append(divisible, is)
 		}}
-		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Observer: observer}, (&pickyStore{err: errTooLarge}).putMany)
+		f := ferry.Lookup(ferry.Config{MaxInFlight: 1, Observer: observer}, (&pickyStore{err: errTooLarge}).getMany)
 
 		f.SubmitAll(t.Context(), []int{poison, 1})
 
