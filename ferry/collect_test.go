@@ -84,6 +84,29 @@ func TestIdleKeysCostNothing_AKeptContextHoldsNoOtherFerry(t *testing.T) {
 	})
 }
 
+// SubmitAll asks its context for a key that refers to the ferry, and a batch with several callers remembers its keys.
+func TestIdleKeysCostNothing_SharedValuesHoldNoOtherFerry(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		var kept context.Context
+		var used []weak.Pointer[loader]
+		useAnother := func(ctx context.Context) {
+			kept = context.WithoutCancel(ctx)
+			f, _ := recordedLookup(ferry.Config{})
+			f.SubmitAll(ctx, upTo(2))
+			used = append(used, weak.Make(f))
+		}
+
+		inOneBatch(t, useAnother, tagged("acme"), tagged("acme"))
+		useAnother(kept)
+		time.Sleep(300 * ms)
+		synctest.Wait()
+
+		assert.Equal(t, isCollected(used[0]), true)
+		assert.Equal(t, isCollected(used[1]), true)
+		assert.Equal(t, kept.Value(tag{}), "acme")
+	})
+}
+
 // The only reference to the ferry is that of the caller, who waits for a timer.
 func TestAFerryInUseKeepsItsTimers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
