@@ -13,6 +13,9 @@ func mayRefuseOnlySome(err error) bool {
 	if !failure.IsPermanent(err) || !failure.IsNotWritten(err) {
 		return false
 	}
+	if errors.Is(err, ErrClosed) || errors.Is(err, ErrReentrant) {
+		return false // Another ferry would refuse every input, and every retry.
+	}
 	if _, divisible := failure.Divide(err); divisible {
 		return false
 	}
@@ -31,8 +34,8 @@ func mayRefuseOnlySome(err error) bool {
 // undividedError takes the place of such a refusal in a batch of several inputs. Any of them may be good, and may have
 // been written.
 //
-// It has no method Unwrap. A caller that found backends.ErrTooLarge with errors.Is, as an outbox does, would conclude that
-// its own input is too large, and was not written.
+// It has no method Unwrap. A caller that found the refusal with errors.Is or errors.As, as an outbox and package durable
+// do, would conclude that its own input is bad, and was not written.
 type undividedError struct{ refusal error }
 
 func (e *undividedError) Error() string {
@@ -42,9 +45,6 @@ func (e *undividedError) Error() string {
 
 func (e *undividedError) NotWritten() bool { return false }
 func (e *undividedError) Permanent() bool  { return false }
-
-// As finds the type of the refusal, by which a fold decides whether to retry.
-func (e *undividedError) As(target any) bool { return errors.As(e.refusal, target) }
 
 // LogValue keeps out of a log what the refusal's own LogValue would.
 func (e *undividedError) LogValue() slog.Value {

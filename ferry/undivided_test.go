@@ -27,6 +27,11 @@ func TestPoisonAcrossKeys_RetriesGetPastARefusalThatDoesNotSplit(t *testing.T) {
 		for i, err := range errs {
 			assert.Equal(t, failure.IsPermanent(err) || failure.IsNotWritten(err) || failure.IsBadInput(err), false)
 			assert.Equal(t, errors.Is(err, backends.ErrTooLarge) || errors.Is(err, backends.ErrRefused), false)
+
+			// Package durable would take the class of a store's error for that of its own commit.
+			_, found := errors.AsType[*backends.Error](err)
+			assert.Equal(t, found, false)
+
 			_, errs[i] = f.Submit(t.Context(), inputs[i])
 		}
 
@@ -55,7 +60,7 @@ func TestPoisonAcrossKeys_AFoldResolvesARefusalThatDoesNotSplit(t *testing.T) {
 
 		same := func(key int) int { return key }
 		createOnce := func(n, _ int) (int, int, bool) { return 1, 1, n == 0 }
-		write := fold.New[*backends.Error](same, sharedRequests.read, createOnce, sharedRequests.write, schedule.Recurs(3))
+		write := fold.New[error](same, sharedRequests.read, createOnce, sharedRequests.write, schedule.Recurs(3))
 		lanes := ferry.PerKey(ferry.Config{}, same, write.Provide(env).Call)
 
 		_, errs := lanes.SubmitAll(t.Context(), []int{1, poison})

@@ -55,6 +55,22 @@ func inOneBatch(t *testing.T, call func(context.Context), callers ...context.Con
 	assert.Must(t, f.Close(t.Context()))
 }
 
+// The tenant is in the key, and each request has its own pointer to it.
+func TestPerKeyKeepsTheFirstCallersValues(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		noKey := func(int) struct{} { return struct{}{} }
+		f := ferry.PerKey(ferry.Config{Linger: ms}, noKey, func(ctx context.Context, _ struct{}, inputs []int) ([]any, error) {
+			return tenantOf(ctx, inputs)
+		})
+		first, second := new("acme"), new("acme")
+
+		outs := submitTogether(t, f, context.WithValue(t.Context(), tag{}, first), context.WithValue(t.Context(), tag{}, second))
+
+		assert.EqualSlices(t, outs, []any{first, first})
+		assert.Must(t, f.Close(t.Context()))
+	})
+}
+
 // With the defaults, the first 64 callers get a slot each, and the others share full batches.
 func TestSharedValues_NoCallerGetsTheRowOfAnotherTenant(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
@@ -270,15 +286,20 @@ func TestSharedValues_OnRetrySeesOnlyBatchesOfItsOwnCallers(t *testing.T) {
 func TestSharedValues_ReentryThroughAMixedBatchIsRefused(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var outer *ferry.Ferry[struct{}, int, int]
-		outer = ferry.Keyless(ferry.Config{}, func(inside context.Context, inputs []int) ([]int, error) {
-			inOneBatch(t, func(ctx context.Context) {
-				assert.ErrorIs(t, assert.Err(outer.Submit(ctx, 1)), ferry.ErrReentrant)
-			}, t.Context(), inside)
-			return inputs, nil
+		inner := ferry.Keyless(ferry.Config{Linger: ms}, func(ctx context.Context, inputs []int) ([]int, error) {
+			assert.Equal(t, len(inputs), 2)
+			return inputs, assert.Err(outer.Submit(ctx, 1))
 		})
+		outer = ferry.Keyless(ferry.Config{}, func(inside context.Context, inputs []int) ([]int, error) {
+			return inputs, assert.Err(inner.Submit(inside, 1))
+		})
+		go inner.Submit(t.Context(), 2)
+		synctest.Wait()
 
-		assert.NoError(t, assert.Err(outer.Submit(t.Context(), 1)))
-		assert.Must(t, outer.Close(t.Context()))
+		_, err := outer.Submit(t.Context(), 1)
+
+		assert.ErrorIs(t, err, ferry.ErrReentrant)
+		assert.Must(t, errors.Join(outer.Close(t.Context()), inner.Close(t.Context())))
 	})
 }
 
