@@ -105,6 +105,17 @@ func TestAllocationsOfAKeylessBatchWithOneContext(t *testing.T) {
 	}
 }
 
+// A driver or a log handler asks for the same keys in every request.
+func TestAllocationsOfASharedValue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		inOneBatch(t, func(ctx context.Context) {
+			if got := testing.AllocsPerRun(200, func() { ctx.Value(tag{}) }); got > 1 {
+				t.Errorf("allocations: got %v, want at most the 1 of context.WithoutCancel", got)
+			}
+		}, tagged("acme"), tagged("acme"))
+	})
+}
+
 func mallocs() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

@@ -17,10 +17,13 @@ type sharedValues struct {
 	callers []context.Context // at least two; includes those that leave during the call, because their inputs stay
 
 	mu    sync.Mutex   // guards the fields below
-	known map[any]any  // the results of Value, by key
+	known []knownValue // the results of Value; no map, because keys are few and need not be hashable
 	mixed []mixedValue // the values that were withheld and deserve a warning
 	ended bool         // nothing more is remembered, so that a kept context holds no key in memory
 }
+
+// knownValue is a result of sharedValues.Value.
+type knownValue struct{ key, value any }
 
 // shareValuesLocked limits the values of the call to those that all callers of b share. It cannot wait until the call
 // begins: by then the callers may have been answered, and b would no longer know them.
@@ -67,15 +70,15 @@ func (s *sharedValues) Value(key any) any {
 
 // recall returns the value that remember has recorded for key.
 func (s *sharedValues) recall(key any) (value any, ok bool) {
-	if !hashable(key) {
-		return nil, false
-	}
-
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	value, ok = s.known[key]
-	return value, ok
+	for _, known := range s.known {
+		if sameValue(known.key, key) {
+			return known.value, true
+		}
+	}
+	return nil, false
 }
 
 // remember records the value of key, if the call is still running.
@@ -83,13 +86,9 @@ func (s *sharedValues) remember(key, value any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if s.ended || !hashable(key) {
-		return
+	if !s.ended {
+		s.known = append(s.known, knownValue{key, value})
 	}
-	if s.known == nil {
-		s.known = map[any]any{}
-	}
-	s.known[key] = value
 }
 
 // noteMixed records that two callers have the values a and b for key, of which one may be nil.

@@ -104,6 +104,11 @@ func TestSharedValues_NoCallerGetsTheRowOfAnotherTenant(t *testing.T) {
 	})
 }
 
+// tokenOf returns closures that have the same code. If it were inlined, each caller would get its own.
+//
+//go:noinline
+func tokenOf(name string) func() string { return func() string { return name } }
+
 func TestSharedValues_WhichValuesAreTheSame(t *testing.T) {
 	t.Parallel()
 	type user struct {
@@ -115,7 +120,6 @@ func TestSharedValues_WhichValuesAreTheSame(t *testing.T) {
 		Token   func() string
 		refresh func() string
 	}
-	tokenOf := func(name string) func() string { return func() string { return name } }
 	token, roles, headers, pointer := tokenOf("acme"), []string{"read", "write"}, map[string]string{"lang": "de"}, new(int)
 	full := user{"ann", roles, headers, roles, [2]float64{1, math.NaN()}, token, nil}
 	var inherited any = user{refresh: token}
