@@ -23,13 +23,13 @@ func main() { demo.Main(viewName, build) }
 
 // build runs the pipeline of main.go on a store with faults.
 func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
-	disk, archive, end, err := demo.OpenRows(ctx, o.Store, rows, Row.id)
+	disk, end, err := demo.OpenRows(ctx, o.Store, rows, Row.id)
 	if err != nil {
 		return demo.Parts{}, err
 	}
 	f := faults.New(plan(o))
 	store := faultyStore{faults.Rows(f, disk), disk}
-	l := Start(forDemo(archive), store, Hooks{Lanes: demo.Lanes.Observer, Sweeper: demo.TuneSweeper})
+	l := Start(forDemo(), store, Hooks{Lanes: demo.Lanes.Observer, Sweeper: demo.TuneSweeper})
 
 	return demo.Parts{
 		Intro:    intro,
@@ -61,7 +61,7 @@ func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 
 // newTrial runs the same pipeline on a new store that is as slow but has no faults.
 func newTrial(ctx context.Context, o demo.Options, countCall func()) (demo.Trial, error) {
-	disk, _, end, err := demo.OpenRows(ctx, o.Store, rows, Row.id)
+	disk, end, err := demo.OpenRows(ctx, o.Store, rows, Row.id)
 	if err != nil {
 		return demo.Trial{}, err
 	}
@@ -101,16 +101,10 @@ func (s faultyStore) Find(ctx context.Context, account string, ids []string) (ma
 	return s.disk.Find(ctx, account, ids)
 }
 
-// forDemo returns a copy of write that counts its retries, and recognizes the entries that are in archive.
-func forDemo(archive demo.Archive) Pipeline {
+// forDemo returns a copy of write that counts its retries.
+func forDemo() Pipeline {
 	w := write
 	w.Fold.Retry = retry.Tap(demo.CountRetry)
-	w.Fold.Step = func(record Record, e Entry) (Record, Answer, bool) {
-		if receipt, ok := archive.Find(e.Account, e.ID); ok {
-			return record, Answer{Receipt: Receipt(receipt), Duplicate: true}, false
-		}
-		return write.Fold.Step(record, e)
-	}
 	return w
 }
 

@@ -38,13 +38,13 @@ func main() { demo.Main(viewName, build) }
 
 // build runs the pipeline of main.go on a store with faults.
 func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
-	disk, archive, end, err := demo.OpenView(ctx, o.Store, statement)
+	disk, end, err := demo.OpenView(ctx, o.Store, statement)
 	if err != nil {
 		return demo.Parts{}, err
 	}
 	f := faults.New(plan(o))
 	store := faults.View(f, disk)
-	l := Start(forDemo(archive), store, Hooks{Lanes: demo.Lanes.Observer, Sweeper: demo.TuneSweeper})
+	l := Start(forDemo(), store, Hooks{Lanes: demo.Lanes.Observer, Sweeper: demo.TuneSweeper})
 
 	return demo.Parts{
 		Intro:    intro,
@@ -73,7 +73,7 @@ func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 
 // newTrial runs the same pipeline on a new store that is as slow but has no faults.
 func newTrial(ctx context.Context, o demo.Options, countCall func()) (demo.Trial, error) {
-	disk, _, end, err := demo.OpenView(ctx, o.Store, statement)
+	disk, end, err := demo.OpenView(ctx, o.Store, statement)
 	if err != nil {
 		return demo.Trial{}, err
 	}
@@ -81,18 +81,11 @@ func newTrial(ctx context.Context, o demo.Options, countCall func()) (demo.Trial
 	return demo.NewTrial(ctx, write.Provide(faults.View(f, disk)).Call, end), nil
 }
 
-// forDemo returns a copy of write that counts its retries, and recognizes the entries in archive and in demoWindow.
-func forDemo(archive demo.Archive) Pipeline {
-	step := backends.Step(bookInDemoWindow)
-
+// forDemo returns a copy of write that counts its retries, and recognizes the entries in demoWindow.
+func forDemo() Pipeline {
 	w := write
 	w.Fold.Retry = demoRetry.Tap(demo.CountRetry)
-	w.Fold.Step = func(record Record, e Entry) (Record, Answer, bool) {
-		if receipt, ok := archive.Find(e.Account, e.ID); ok {
-			return record, Answer{Receipt: Receipt(receipt), Duplicate: true}, false
-		}
-		return step(record, e)
-	}
+	w.Fold.Step = backends.Step(bookInDemoWindow)
 	return w
 }
 

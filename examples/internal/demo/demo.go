@@ -298,9 +298,6 @@ func (r *run) readBefore(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if account == archiveKey {
-			continue
-		}
 		before, err := r.Statement(ctx, account)
 		if err != nil {
 			return err

@@ -16,24 +16,6 @@ import (
 	"github.com/goferry/goferry/examples/internal/ledger"
 )
 
-// statementLike is an example's own copy of [ledger.Statement].
-type statementLike interface {
-	~struct {
-		Entries int   `json:"entries"`
-		Cents   int64 `json:"cents"`
-	}
-}
-
-// rowLike is an example's own copy of [numberedRow].
-type rowLike interface {
-	~struct {
-		ID      string `json:"id"`
-		Account string `json:"account"`
-		Cents   int64  `json:"cents"`
-		Number  int    `json:"n"`
-	}
-}
-
 // ViewDisk is a store of accounts A with statements V.
 type ViewDisk[A, V any] interface {
 	backends.ViewStore[string, A]
@@ -76,51 +58,30 @@ func (d *LogDisk) Keys(ctx context.Context) iter.Seq2[string, error] { return d.
 // PendingKeys is Pending.
 func (d *LogDisk) PendingKeys(ctx context.Context) iter.Seq2[string, error] { return d.Pending(ctx) }
 
-// OpenView opens what the flag -store names, and returns how to close it. It converts the accounts of earlier
-// releases, and the example must recognize the entries in archive as duplicates.
-func OpenView[A any, V statementLike](
-	ctx context.Context, name string, view func(A) V,
-) (disk ViewDisk[A, V], archive Archive, end func() error, err error) {
+// OpenView opens what the flag -store names, and returns how to close it.
+func OpenView[A, V any](ctx context.Context, name string, view func(A) V) (disk ViewDisk[A, V], end func() error, err error) {
 	if name == "memory" {
-		return memory.New[string](view), nil, func() error { return nil }, nil
+		return memory.New[string](view), func() error { return nil }, nil
 	}
-	engine, archive, end, err := openUpgraded(ctx, name, upgradeForView)
+	engine, end, err := openAccounts(ctx, name, allRecordsAre[A])
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, nil, err
 	}
-	return durable.NewWith(engine, view, durable.Codecs[string, A, V]{
-		Views: upgrading(func(old oldStatement) V { return V{Entries: len(old.IDs), Cents: old.Cents} }),
-	}), archive, end, nil
+	return durable.New[string](engine, view), end, nil
 }
 
 // OpenRows is [OpenView] for a view of rows.
-func OpenRows[A any, Row rowLike](
+func OpenRows[A, Row any](
 	ctx context.Context, name string, rows func(A) iter.Seq2[string, Row], id func(Row) string,
-) (disk RowDisk[A, Row], archive Archive, end func() error, err error) {
+) (disk RowDisk[A, Row], end func() error, err error) {
 	if name == "memory" {
-		return memory.NewRows[string](rows, id), nil, func() error { return nil }, nil
+		return memory.NewRows[string](rows, id), func() error { return nil }, nil
 	}
-	engine, archive, end, err := openUpgraded(ctx, name, upgradeForRows)
+	engine, end, err := openAccounts(ctx, name, allRecordsAre[A])
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, nil, err
 	}
-	return durable.NewRowsWith(engine, rows, id, durable.RowCodecs[string, A, string, Row]{Rows: rowCodec[Row]()}), archive, end, nil
-}
-
-// openUpgraded opens the records that the flag -store names, and converts those of earlier releases.
-func openUpgraded(ctx context.Context, name string, upgrade upgradeFunc) (engine durable.Engine, archive Archive, end func() error, err error) {
-	engine, end, err = openAccounts(ctx, name)
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	if err := upgradeAll(ctx, engine, upgrade); err != nil {
-		return nil, nil, nil, errors.Join(err, end())
-	}
-	archive, err = readArchive(ctx, engine)
-	if err != nil {
-		return nil, nil, nil, errors.Join(err, end())
-	}
-	return engine, archive, end, nil
+	return durable.NewRows[string](engine, rows, id), end, nil
 }
 
 // OpenLogs opens what the flag -store names, and returns how to close it.
@@ -131,16 +92,13 @@ func OpenLogs(ctx context.Context, name string) (disk *LogDisk, end func() error
 			Views: memory.NewRows[string](noRows, ledger.Entry.Ident),
 		}, func() error { return nil }, nil
 	}
-	db, end, err := openFile(ctx, name)
+	db, end, err := openFile(ctx, name, noRecords)
 	if err != nil {
 		return nil, nil, err
 	}
 	disk = &LogDisk{
 		Logs:  durable.NewLogOf[ledger.Logs](db.Kind("accounts")),
 		Views: durable.NewRows[string](db.Kind("views"), noRows, ledger.Entry.Ident),
-	}
-	if err := disk.importRecords(ctx, db.Kind("accounts")); err != nil {
-		return nil, nil, errors.Join(err, end())
 	}
 	return disk, end, nil
 }
@@ -170,18 +128,25 @@ func spreadsheetID(store string) (id string, ok bool) {
 	return id, ok && id != ""
 }
 
-func openAccounts(ctx context.Context, name string) (engine durable.Engine, end func() error, err error) {
+func openAccounts(ctx context.Context, name string, check accountCheck) (engine durable.Engine, end func() error, err error) {
 	if id, ok := spreadsheetID(name); ok {
-		return openSheets(ctx, id)
+		engine, end, err = openSheets(ctx, id)
+		if err != nil {
+			return nil, nil, err
+		}
+		if err := check(ctx, engine); err != nil {
+			return nil, nil, errors.Join(fmt.Errorf("-store %s: %w", name, err), end())
+		}
+		return engine, end, nil
 	}
-	db, end, err := openFile(ctx, name)
+	db, end, err := openFile(ctx, name, check)
 	if err != nil {
 		return nil, nil, err
 	}
 	return db.Kind("accounts"), end, nil
 }
 
-func openFile(ctx context.Context, name string) (db *sqlite.DB, end func() error, err error) {
+func openFile(ctx context.Context, name string, check accountCheck) (db *sqlite.DB, end func() error, err error) {
 	if name == "sqlite" {
 		return openTemporary(ctx)
 	}
@@ -189,7 +154,10 @@ func openFile(ctx context.Context, name string) (db *sqlite.DB, end func() error
 	if !ok || path == "" {
 		return nil, nil, fmt.Errorf("-store %s: want sqlite, sqlite:FILE or memory; records, but not logs, also take sheets or sheets:ID", name)
 	}
-	db, err = sqlite.Open(ctx, path, sqlite.Config{LegacyKind: "accounts"})
+	if err := checkFile(ctx, path, check); err != nil {
+		return nil, nil, fmt.Errorf("-store %s: %w", name, err)
+	}
+	db, err = sqlite.Open(ctx, path, sqlite.Config{})
 	if err != nil {
 		return nil, nil, err
 	}
