@@ -3,6 +3,7 @@ package programs_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -24,19 +25,23 @@ func (d Deposit) Ident() string { return d.ID }
 
 var retry = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 
-// Account remembers only its last 100 deposits, or its last batch if that is larger. That is too few for a hot key whose
-// clients retry, or which several processes share. Use an outbox or a log for those.
+// Account keeps all its receipts, and every commit rewrites them. Use an outbox or a log for long histories.
 type Account struct {
-	Cents  int
-	Recent fold.Recent[string, int]
+	Cents    int
+	Receipts []Receipt
+}
+
+type Receipt struct {
+	ID      string
+	Balance int
 }
 
 func deposit(a Account, d Deposit) (next Account, balance int, changed bool) {
-	if balance, ok := a.Recent.Find(d.ID); ok {
-		return a, balance, false // A duplicate gets its original result.
+	if i := slices.IndexFunc(a.Receipts, func(r Receipt) bool { return r.ID == d.ID }); i >= 0 {
+		return a, a.Receipts[i].Balance, false // A duplicate gets its original result.
 	}
 	a.Cents += d.Cents
-	a.Recent = a.Recent.Add(d.ID, a.Cents, 100)
+	a.Receipts = append(slices.Clip(a.Receipts), Receipt{d.ID, a.Cents})
 	return a, a.Cents, true
 }
 

@@ -15,12 +15,10 @@ func depositOf(in fullsize.Input) Deposit { return Deposit{in.ID, in.Cents} }
 func accountOf(Deposit) string            { return fullsize.Key }
 func balanceOf(line fullsize.Line) int    { return line.Balance }
 
-// The window is smaller than a batch. There is only one process, because the example warns against sharing a hot key.
 func TestRecordsAtFullSize(t *testing.T) {
-	assert.InBubble(t, func(t *testing.T) {
+	fullsize.AloneAndShared(t, func(t *testing.T, run *fullsize.Run) {
 		store := memory.New[string](func(a Account) int { return a.Cents })
 
-		run := fullsize.OneProcess(t)
 		start := func() fullsize.Submit[int] {
 			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, accountOf, fullsize.Remote(run, write).Provide(store).Call)
 			run.CloseAtEnd(lanes.Close)
@@ -41,12 +39,10 @@ func TestRecordsAtFullSize(t *testing.T) {
 	})
 }
 
-// This pipeline has the same window.
 func TestWithoutAViewAtFullSize(t *testing.T) {
-	assert.InBubble(t, func(t *testing.T) {
+	fullsize.AloneAndShared(t, func(t *testing.T, run *fullsize.Run) {
 		store := memory.New[string](func(Account) struct{} { return struct{}{} })
 
-		run := fullsize.OneProcess(t)
 		start := func() fullsize.Submit[int] {
 			remote := fullsize.RemoteFold(run, commitWithoutView)
 			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, accountOf, remote.Provide(store).Call)
@@ -61,6 +57,33 @@ func TestWithoutAViewAtFullSize(t *testing.T) {
 		assert.Must(t, err)
 		assert.Equal(t, record.Body.Cents, history.Balance())
 		assert.Equal(t, record.Pending(), false)
+	})
+}
+
+// The window is smaller than a batch. There is only one process, because others could turn it over during a retry.
+func TestAWindowAtFullSize(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		store := memory.New[string](func(a Article) int { return a.Seconds })
+
+		run := fullsize.OneProcess(t)
+		start := func() fullsize.Submit[int] {
+			article := func(Visit) string { return fullsize.Key }
+			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, article, fullsize.Remote(run, visits).Provide(store).Call)
+			run.CloseAtEnd(lanes.Close)
+
+			return func(ctx context.Context, in fullsize.Input) (int, error) {
+				outcome, err := lanes.Submit(ctx, Visit{ID: in.ID, Seconds: in.Cents})
+				return outcome.Result, err
+			}
+		}
+
+		history := fullsize.Play(run, fullsize.Design[int]{Start: start, Answer: balanceOf})
+
+		assert.Equal(t, fullsize.Settled(t, visits, Articles(store)).Body.Seconds, history.Balance())
+
+		view, _, err := store.View(t.Context(), fullsize.Key)
+		assert.Must(t, err)
+		assert.Equal(t, view, history.Balance())
 	})
 }
 

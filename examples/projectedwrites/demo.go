@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"time"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/examples/internal/demo"
 	"github.com/goferry/goferry/examples/internal/ledger"
-	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -18,18 +15,10 @@ const (
 	viewName = "the view"
 	intro    = "Clients book entries to accounts, and each account has a view, its statement, which goes down for a while.\n" +
 		"This run shows that bookings continue, that the view catches up by itself, and what batching gains."
-	windowCost = "An account recognizes duplicates by a window of its last IDs, and every commit decodes and rewrites them all.\n" +
-		"The pipeline in examples/projectedwrites/main.go keeps %d. Only the demo's clients get a window of %d, so that a later\n" +
-		"run can repeat their entries, and answers slow down while it fills. The examples projectedrows and logs need no window."
+	logCost = "An account keeps all its entries, and every commit decodes and rewrites them, so answers slow down as it grows.\n" +
+		"The examples projectedrows and logs cost the same at any length."
 	readNext = "Read examples/projectedwrites/main.go next, which has this pipeline."
 )
-
-// demoWindow replaces the window of main.go. A run with -store sqlite:FILE may submit the entries of an earlier run
-// again, long after a client would have retried, and existing files hold this many IDs per account. With many
-// clients on few accounts, the entries that they send twice can also be older than main.go allows.
-//
-// The demo therefore does not test the window of main.go. fullsize_test.go does.
-const demoWindow = 1000
 
 // demoRetry gives up sooner than the retry of main.go, which would outlast the short outage and leave the sweeper no work.
 var demoRetry = schedule.Exponential(10 * time.Millisecond).Jittered().And(schedule.Recurs(5))
@@ -48,7 +37,7 @@ func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 
 	return demo.Parts{
 		Intro:    intro,
-		Note:     fmt.Sprintf(windowCost, window, demoWindow),
+		Note:     logCost,
 		ReadNext: readNext,
 		Submit:   l.submit,
 		Close:    l.Close,
@@ -57,7 +46,7 @@ func build(ctx context.Context, o demo.Options) (demo.Parts, error) {
 		End:      end,
 		Statement: func(ctx context.Context, account string) (ledger.Statement, error) {
 			record, err := disk.Read(ctx, account)
-			return ledger.Statement(record.Body.Statement), err
+			return ledger.Statement(statement(record.Body)), err
 		},
 		Break: func() { f.Break(faults.Project) },
 		Check: func(ctx context.Context, account string, now ledger.Statement, _ *ledger.Audit) error {
@@ -81,25 +70,11 @@ func newTrial(ctx context.Context, o demo.Options, countCall func()) (demo.Trial
 	return demo.NewTrial(ctx, write.Provide(faults.View(f, disk)).Call, end), nil
 }
 
-// forDemo returns a copy of write that counts its retries, and recognizes the entries in demoWindow.
+// forDemo returns a copy of write that counts its retries.
 func forDemo() Pipeline {
 	w := write
 	w.Fold.Retry = demoRetry.Tap(demo.CountRetry)
-	w.Fold.Step = backends.Step(bookInDemoWindow)
 	return w
-}
-
-// bookInDemoWindow is book, except that the account keeps demoWindow IDs.
-func bookInDemoWindow(a Account, e Entry) (next Account, answer Answer, changed bool) {
-	recent := a.Recent
-	if _, isDuplicate := recent.Find(e.ID); isDuplicate {
-		return book(a, e)
-	}
-
-	a.Recent = fold.Recent[string, Receipt]{} // Otherwise book would spend its time on cutting the window.
-	next, answer, changed = book(a, e)
-	next.Recent = recent.Add(e.ID, answer.Receipt, demoWindow)
-	return next, answer, changed
 }
 
 // submit books an entry, with the types that all examples report.

@@ -11,16 +11,13 @@ import (
 	"github.com/goferry/goferry/internal/fullsize"
 )
 
-// This is the pipeline of main.go, whose window is smaller than a batch. The tests of the demo have a larger window.
-// There is only one process, and no client resubmits, because main.go warns against both on a hot account.
-func TestSixHundredCallersOnOneAccountAreBookedExactly(t *testing.T) {
-	assert.InBubble(t, func(t *testing.T) {
+func TestAtFullSize(t *testing.T) {
+	fullsize.AloneAndShared(t, func(t *testing.T, run *fullsize.Run) {
 		db, err := sqlite.Open(t.Context(), filepath.Join(t.TempDir(), "ledger"), sqlite.Config{})
 		assert.Must(t, err)
 		t.Cleanup(func() { assert.NoError(t, db.Close()) })
 		store := durable.New[string](db.Kind("accounts"), statement)
 
-		run := fullsize.OneProcess(t)
 		start := func() fullsize.Submit[Receipt] {
 			l := Start(fullsize.Remote(run, write), store, Hooks{Lanes: run.Observer()})
 			run.CloseAtEnd(l.Close)
@@ -35,7 +32,7 @@ func TestSixHundredCallersOnOneAccountAreBookedExactly(t *testing.T) {
 		history := fullsize.Play(run, fullsize.Design[Receipt]{Start: start, Answer: receipt})
 
 		want := Statement{Entries: len(history.Lines), Cents: int64(history.Balance())}
-		assert.Equal(t, fullsize.Settled(t, write, Store(store)).Body.Statement, want)
+		assert.Equal(t, statement(fullsize.Settled(t, write, Store(store)).Body), want)
 
 		view, _, err := store.View(t.Context(), fullsize.Key)
 		assert.Must(t, err)

@@ -24,7 +24,7 @@ func TestPipelineThroughFaults(t *testing.T) {
 	kit.Failure = func() *backends.Error { return &backends.Error{Op: "test", Class: backends.ErrRefused} }
 	kit.Key = sim.AnyText
 	kit.Input = func(account string, n int) Entry { return Entry{ID: sim.AnyText(n), Account: account, Cents: 1} }
-	kit.Log = func(r Record) []string { return r.Body.Recent.IDs() }
+	kit.Log = func(r Record) []string { return idsOf(r.Body) }
 
 	// A statement has no IDs, but it says how many of the record's first entries it covers.
 	kit.View = func(_ Store, ctx context.Context, account string) ([]string, error) {
@@ -36,7 +36,7 @@ func TestPipelineThroughFaults(t *testing.T) {
 		if err != nil {
 			return nil, err
 		}
-		return record.Body.Recent.IDs()[:view.Entries], nil
+		return idsOf(record.Body)[:view.Entries], nil
 	}
 	kit.PendingKeys = Store.PendingKeys
 
@@ -48,8 +48,8 @@ func TestPipelineThroughFaults(t *testing.T) {
 	}
 	kit.Invariant = func(_ Store, ctx context.Context, account string, record Record) error {
 		view, _, err := store.View(ctx, account)
-		if err == nil && view != record.Body.Statement {
-			return fmt.Errorf("the view is %+v, want %+v", view, record.Body.Statement)
+		if want := statement(record.Body); err == nil && view != want {
+			return fmt.Errorf("the view is %+v, want %+v", view, want)
 		}
 		return err
 	}

@@ -1,12 +1,16 @@
 // Projectedwrites books entries to accounts, and keeps a statement of each account as its view. The view goes
 // down for a while: bookings continue, and the sweeper catches the view up afterwards.
 //
+// An account keeps all its entries, so it recognizes a duplicate of any age. Every commit rewrites them, which suits
+// accounts of up to some hundred entries. For longer histories, use package outbox or a log.
+//
 // This file is the whole pipeline: copy it with step_test.go and example_test.go, which shows how your own main
 // calls Start, Book and Close. Leave demo.go, which has the demo's main, its faults and its checks.
 package main
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,19 +49,15 @@ type Answer struct {
 	Duplicate bool
 }
 
-// window is how many of its latest entries an account recognizes as duplicates. Every commit decodes and
-// rewrites them all, so keep it small. It may be smaller than a batch, because an account also keeps its last batch.
-//
-// An older duplicate is booked again. So the window must cover what an account receives, from all processes, while
-// a client or the pipeline retries. Do not use this design for an account that is hot, or that several processes
-// share: one batch can turn the window over while another waits for its retry, and no caller gets an error. Use
-// package outbox or a log for such accounts, because those recognize duplicates of any age.
-const window = 100
+// Line is a booked entry. Its position in the log is its number.
+type Line struct {
+	ID    string `json:"id"`
+	Cents int64  `json:"cents"`
+}
 
 // Account is the body of a key's record.
 type Account struct {
-	Statement Statement                    `json:"statement"`
-	Recent    fold.Recent[string, Receipt] `json:"recent"`
+	Log []Line `json:"log"`
 }
 
 // Record is an Account with its version and its pending marker.
@@ -65,18 +65,23 @@ type Record = backends.Record[Account]
 
 // book is the step: it applies one entry, or finds the receipt of a duplicate. It must be pure.
 func book(a Account, e Entry) (next Account, answer Answer, changed bool) {
-	if receipt, ok := a.Recent.Find(e.ID); ok {
-		return a, Answer{Receipt: receipt, Duplicate: true}, false
+	if i := slices.IndexFunc(a.Log, func(line Line) bool { return line.ID == e.ID }); i >= 0 {
+		return a, Answer{Receipt: Receipt{Number: i, Cents: a.Log[i].Cents}, Duplicate: true}, false
 	}
 
-	receipt := Receipt{Number: a.Statement.Entries, Cents: e.Cents}
-	a.Statement = Statement{Entries: a.Statement.Entries + 1, Cents: a.Statement.Cents + e.Cents}
-	a.Recent = a.Recent.Add(e.ID, receipt, window)
+	receipt := Receipt{Number: len(a.Log), Cents: e.Cents}
+	a.Log = append(slices.Clip(a.Log), Line{ID: e.ID, Cents: e.Cents}) // Clipped, because records may share memory.
 	return a, Answer{Receipt: receipt}, true
 }
 
 // statement is the projection: it makes the view of a record. The store calls it in Project.
-func statement(a Account) Statement { return a.Statement }
+func statement(a Account) Statement {
+	s := Statement{Entries: len(a.Log)}
+	for _, line := range a.Log {
+		s.Cents += line.Cents
+	}
+	return s
+}
 
 // Store keeps records, each with a view of one object. On SQLite, make one with
 //

@@ -16,7 +16,7 @@ func TestBook(t *testing.T) {
 	steps.Input = rapid.Custom(func(t *rapid.T) Entry {
 		return Entry{ID: rapid.String().Draw(t, "id"), Cents: rapid.Int64Range(-5, 5).Draw(t, "cents")}
 	})
-	steps.Log = func(a Account) []string { return a.Recent.IDs() }
+	steps.Log = idsOf
 	steps.SameOutput = func(first, again Answer) bool { return first.Receipt == again.Receipt && again.Duplicate }
 	steps.Codec = codec.JSON[Account]()
 	steps.View = sim.ViewOf(statement)
@@ -25,29 +25,34 @@ func TestBook(t *testing.T) {
 	steps.Test(t)
 }
 
+func idsOf(a Account) (ids []string) {
+	for _, line := range a.Log {
+		ids = append(ids, line.ID)
+	}
+	return ids
+}
+
 func addsUp(a Account, answers []Answer) error {
 	want := Statement{Entries: len(answers)}
 	for _, answer := range answers {
 		want.Cents += answer.Cents
 	}
 
-	if a.Statement != want {
-		return fmt.Errorf("the statement is %+v, and the receipts add up to %+v", a.Statement, want)
+	if got := statement(a); got != want {
+		return fmt.Errorf("the statement is %+v, and the receipts add up to %+v", got, want)
 	}
 	return nil
 }
 
-func TestAnAccountDoesNotGrowBeyondItsWindow(t *testing.T) {
+func TestAnOldDuplicateGetsItsReceipt(t *testing.T) {
 	t.Parallel()
 	var a Account
-	for i := range window + 5 {
-		a, _, _ = book(a, Entry{ID: fmt.Sprint(i), Cents: 1})
+	for i := range 2000 {
+		a, _, _ = book(a, Entry{ID: fmt.Sprint(i), Cents: 5000})
 	}
 
-	if ids := a.Recent.IDs(); len(ids) != window || ids[0] != "5" {
-		t.Errorf("got the IDs %v, want the last %d", ids, window)
-	}
-	if want := (Statement{Entries: window + 5, Cents: window + 5}); a.Statement != want {
-		t.Errorf("got %+v, want %+v", a.Statement, want)
+	_, answer, changed := book(a, Entry{ID: "1", Cents: 5000})
+	if want := (Answer{Receipt: Receipt{Number: 1, Cents: 5000}, Duplicate: true}); answer != want || changed {
+		t.Errorf("got %+v, changed %t, want %+v and no change", answer, changed, want)
 	}
 }

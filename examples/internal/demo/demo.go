@@ -94,7 +94,7 @@ func parse(args []string, stderr io.Writer) (Options, error) {
 	flags.Uint64Var(&o.Seed, "seed", 0, "seed of the entries and of the faults; 0 is another one each time")
 	flags.StringVar(&o.Input, "input", "", "`file` of entries as JSON lines instead of generated ones; - is standard input")
 	flags.StringVar(&o.Store, "store", "sqlite",
-		"`where` the entries are kept: sqlite, in a temporary file; sqlite:FILE, which a later run goes on with (projectedwrites recognizes the last 1000 entries of an account, the others all); memory; "+
+		"`where` the entries are kept: sqlite, in a temporary file; sqlite:FILE, which a later run goes on with; memory; "+
 			"or, except for logs, sheets (a fake of Google Sheets) or sheets:ID (with application-default credentials)")
 	flags.BoolVar(&o.Brief, "brief", false, "print a summary instead of the progress and the full report, and measure batching on one account")
 	if err := flags.Parse(args); err != nil {
