@@ -49,8 +49,9 @@ var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Conf
 // now stands in for time.Now, so that the output is always the same.
 func now() time.Time { return time.Date(2030, 5, 1, 9, 0, 0, 0, time.UTC) }
 
-// An outbox behind an HTTP handler gets a deposit, its duplicate, an overdraft and an account that PostgreSQL cannot store.
-// It also serves the balance and a statement in pages, and expires receipts after 90 days.
+// An outbox behind an HTTP handler gets a deposit, its duplicate, another amount under the same ID, an overdraft and an
+// account that PostgreSQL cannot store. It also serves the balance and a statement in pages, and expires receipts
+// after 90 days.
 func Example_outbox() {
 	if err := exampleOutbox(context.Background(), os.Getenv("DATABASE_URL")); err != nil {
 		fmt.Println(err)
@@ -59,6 +60,7 @@ func Example_outbox() {
 	// Output:
 	// 200 {"Cents":500,"Balance":500,"Time":"2030-05-01T09:00:00Z"}
 	// 200 {"Cents":500,"Balance":500,"Time":"2030-05-01T09:00:00Z"}
+	// 409 this Idempotency-Key was used for another deposit
 	// 422 insufficient funds
 	// 400 the deposit cannot be stored
 	// 200 {"Balance":500}
@@ -112,6 +114,7 @@ func exampleOutbox(ctx context.Context, address string) error {
 	// A real program runs an http.Server here, and shuts it down before it closes the outbox.
 	sendDeposit(mux, "a", "/wallets/ann/deposits?cents=500")
 	sendDeposit(mux, "a", "/wallets/ann/deposits?cents=500")
+	sendDeposit(mux, "a", "/wallets/ann/deposits?cents=900")
 	sendDeposit(mux, "b", "/wallets/ann/deposits?cents=-900")
 	sendDeposit(mux, "c", "/wallets/%00/deposits?cents=1")
 	printResponse(mux, httptest.NewRequest("GET", "/wallets/ann", nil))
@@ -147,6 +150,8 @@ func depositHandler(wallets *outbox.Outbox[Wallet, Deposit, Receipt]) http.Handl
 			http.Error(w, "retry with the same Idempotency-Key", http.StatusServiceUnavailable)
 		case outcome.Result.Rejection != nil:
 			http.Error(w, outcome.Result.Rejection.Error(), http.StatusUnprocessableEntity)
+		case outcome.Result.Row.Cents != cents: // Not the time, which differs in a retry.
+			http.Error(w, "this Idempotency-Key was used for another deposit", http.StatusConflict)
 		default: // It is durable.
 			w.Header().Set("Content-Type", "application/json")
 			json.NewEncoder(w).Encode(outcome.Result.Row)

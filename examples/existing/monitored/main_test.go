@@ -34,6 +34,7 @@ func TestServer(t *testing.T) {
 	t.Run("deposits", func(t *testing.T) {
 		assert.Equal(t, s.deposit(t, "a", "500"), answer{http.StatusOK, "balance: 500\n"})
 		assert.Equal(t, s.deposit(t, "a", "500"), answer{http.StatusOK, "balance: 500\n"})
+		assert.Equal(t, s.deposit(t, "a", "900").status, http.StatusConflict)
 		assert.Equal(t, s.deposit(t, "b", "-900").status, http.StatusUnprocessableEntity)
 		assert.Equal(t, s.deposit(t, "c", "many").status, http.StatusBadRequest)
 		assert.Equal(t, s.deposit(t, "", "1").status, http.StatusBadRequest)

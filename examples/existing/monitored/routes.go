@@ -54,6 +54,8 @@ func depositHandler(wallets *Wallets) http.HandlerFunc {
 			http.Error(w, "retry with the same Idempotency-Key", http.StatusServiceUnavailable)
 		case outcome.Result.Rejection != nil:
 			http.Error(w, outcome.Result.Rejection.Error(), http.StatusUnprocessableEntity)
+		case outcome.Result.Row.Cents != cents:
+			http.Error(w, "this Idempotency-Key was used for another deposit", http.StatusConflict)
 		default:
 			fmt.Fprintln(w, "balance:", outcome.Result.Row.Balance)
 		}
