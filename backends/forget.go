@@ -5,7 +5,7 @@ package backends
 // their entries.
 //
 //	backends.StepForgetting(book, func(a Account) Account {
-//		a.Entries = nil // What remains: a balance, and a fold.Recent to detect duplicates.
+//		a.Entries = nil // What remains: a balance, and the IDs to detect duplicates.
 //		return a
 //	})
 //
@@ -13,7 +13,7 @@ package backends
 // entry is dropped too early is lost without a trace. forget is safe because it is not called while
 // the record is pending.
 //
-//   - The step must detect duplicates of dropped entries from what remains, such as a fold.Recent.
+//   - The step must detect duplicates of dropped entries from what remains.
 //     An undetected duplicate is applied again: its row is unchanged, because the view has its ID,
 //     but a balance in the body counts it twice.
 //   - The view holds the only copy of dropped entries. Its rows must not be deleted, and it cannot

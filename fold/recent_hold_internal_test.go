@@ -27,7 +27,7 @@ func TestEvictionLooksAtADuplicateOnce(t *testing.T) {
 			for id := range duplicates {
 				ids[id] = true
 			}
-			r.hold = hold{batch: &heldBatch{ids: ids}}.hide()
+			r.Contents.hold = hold{batch: &heldBatch{ids: ids}}.hide()
 
 			for n := range duplicates {
 				r = r.Add(tt.stored+n, 0, tt.window)

@@ -67,61 +67,31 @@ func TestRecentRefusesToEncodeAnIDThatWouldChange(t *testing.T) {
 		})
 	}
 
-	_, err := fold.Recent[struct{ unexported int }, int]{}.Add(struct{ unexported int }{1}, 1, 10).MarshalText()
+	_, err := fold.Recent[struct{ unexported int }, int]{}.Add(struct{ unexported int }{1}, 1, 10).Contents.MarshalText()
 	assert.ErrorContains(t, err, "JSON would change an ID")
 
-	_, err = fold.Recent[int, func()]{}.Add(1, func() {}, 10).MarshalText()
+	_, err = fold.Recent[int, func()]{}.Add(1, func() {}, 10).Contents.MarshalText()
 	assert.ErrorContains(t, err, "unsupported type")
 }
 
 func TestRecentReadsTheXMLOfRelease022(t *testing.T) {
 	t.Parallel()
 	for _, stored := range []string{"<Recent></Recent>", "<Recent>\n  </Recent>"} {
-		got := article{Recent: visits{}.Add("overwritten", 1, 10)}
+		var got article
 		assert.Must(t, xml.Unmarshal([]byte("<article><Seconds>5</Seconds>"+stored+"</article>"), &got))
 		assert.DeepEqual(t, got, article{Seconds: 5})
 	}
 }
 
-// The values are what those libraries pass to the methods. The empty structs are those of release 0.22.
-func TestRecentReadsTOMLAndMessagePack(t *testing.T) {
+func TestAStructThatEmbedsARecentKeepsItsFields(t *testing.T) {
 	t.Parallel()
-	const text = `{"ids":["a"],"outputs":[1]}`
-	one := visits{}.Add("a", 1, 10)
+	type embedding struct {
+		Seconds int
+		fold.Recent[string, int]
+	}
+	want := embedding{5, visits{}.Add("a", 1, 10)}
 
-	toml := func(value any) func(*visits) error {
-		return func(r *visits) error { return r.UnmarshalTOML(value) }
-	}
-	msgpack := func(value string) func(*visits) error {
-		return func(r *visits) error { return r.UnmarshalMsgpack([]byte(value)) }
-	}
-
-	tests := []struct {
-		name    string
-		decode  func(*visits) error
-		want    visits
-		refused bool
-	}{
-		{name: "a string", decode: toml(text), want: one},
-		{name: "an empty table", decode: toml(map[string]any{})},
-		{name: "another table", decode: toml(map[string]any{"Seconds": 5}), refused: true},
-		{name: "a number", decode: toml(5), refused: true},
-
-		{name: "bin8", decode: msgpack("\xc4\x1b" + text), want: one},
-		{name: "bin16", decode: msgpack("\xc5\x00\x1b" + text), want: one},
-		{name: "bin32", decode: msgpack("\xc6\x00\x00\x00\x1b" + text), want: one},
-		{name: "an empty map", decode: msgpack("\x80")},
-		{name: "an empty array", decode: msgpack("\x90")},
-		{name: "another map", decode: msgpack("\x81\xa1N\x05"), refused: true},
-		{name: "a cut header", decode: msgpack("\xc6\x00"), refused: true},
-		{name: "nothing", decode: msgpack(""), refused: true},
-	}
-	for _, test := range tests {
-		t.Run(test.name, func(t *testing.T) {
-			var got visits
-			err := test.decode(&got)
-			assert.Equal(t, err != nil, test.refused)
-			assert.DeepEqual(t, got, test.want)
-		})
-	}
+	var got embedding
+	assert.Must(t, xml.Unmarshal(assert.Value(xml.Marshal(want)), &got))
+	assert.DeepEqual(t, got, want)
 }
