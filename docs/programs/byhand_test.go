@@ -2,7 +2,6 @@ package programs_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -14,9 +13,6 @@ import (
 type Total struct{ Cents int }
 
 func credit(total Total, d Deposit) (next, row Total, rejection error) {
-	if d.ID == "" { // Only outbox.Open refuses an empty ID by itself.
-		return total, Total{}, errors.New("the deposit has no ID")
-	}
 	total.Cents += d.Cents
 	return total, total, nil
 }
@@ -37,7 +33,7 @@ func Example_outboxByHand() {
 	sweeper := outbox.NewSweeper(write, table)
 	sweeping.Go(func() { _ = sweeper.Run(sweepCtx) })
 
-	for _, d := range []Deposit{{ID: "a", Cents: 500}, {Cents: 700}} {
+	for _, d := range []Deposit{{ID: "a", Cents: 500}, {ID: "b", Cents: 700}} {
 		outcome, err := lanes.Submit(ctx, d)
 		fmt.Println(outcome.Result.Row, outcome.Result.Rejection, err)
 	}
@@ -48,6 +44,6 @@ func Example_outboxByHand() {
 
 	// Output:
 	// {500} <nil> <nil>
-	// {0} the deposit has no ID <nil>
+	// {1200} <nil> <nil>
 	// closed: <nil>
 }

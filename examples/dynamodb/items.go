@@ -20,7 +20,7 @@ import (
 //	account#ann  line#p1  number, cents, balance, memo
 type item = map[string]types.AttributeValue
 
-// DynamoDB rejects an empty key attribute. With these prefixes, an account and an ID may be empty.
+// DynamoDB rejects an empty key attribute. With these prefixes, an account may be empty.
 const (
 	keyPrefix = "account#"
 	idPrefix  = "line#"

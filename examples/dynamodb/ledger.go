@@ -41,7 +41,7 @@ var (
 // post is the step.
 func post(a account, p posting) (account, line, error) {
 	switch {
-	case p.ID == "": // Otherwise all postings that lack an ID would be duplicates of the first.
+	case p.ID == "": // The outbox would refuse it too, but as an error of the call.
 		return a, line{}, errNoID
 	case p.Cents < -a.Balance:
 		return a, line{}, errFunds

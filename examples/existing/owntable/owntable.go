@@ -57,7 +57,7 @@ var Write = outbox.New(func(p Posting) string { return p.ID }, post, writeConfig
 // post is the step. It must reject whatever the columns cannot hold, because an accepted posting cannot be taken back.
 func post(a Account, p Posting) (Account, Line, error) {
 	switch {
-	case p.ID == "": // outbox.Open checks this itself. Without it, such postings would be duplicates of the first.
+	case p.ID == "": // The outbox would refuse it too, but as an error of the call.
 		return a, Line{}, ErrNoID
 	case p.Cents < -a.Balance:
 		return a, Line{}, ErrFunds

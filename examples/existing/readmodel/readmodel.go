@@ -69,7 +69,7 @@ var Write = outbox.New(func(p Posting) string { return p.ID }, post, outbox.Conf
 // post is the step. It also rejects what the columns cannot hold, because an accepted posting cannot be taken back.
 func post(a Account, p Posting) (Account, Line, error) {
 	switch {
-	case p.ID == "": // outbox.Open checks this itself. Without it, such postings would be duplicates of the first.
+	case p.ID == "": // The outbox would refuse it too, but as an error of the call.
 		return a, Line{}, ErrNoID
 	case strings.Contains(p.Memo, "\x00"):
 		return a, Line{}, ErrMemo

@@ -69,6 +69,10 @@ func TestCorrectSteps(t *testing.T) {
 		"a window of one":    booking(nil, outbox.Config{Window: 1}),
 		"one row may wait":   booking(nil, outbox.Config{MaxRows: 1}),
 		"few bytes may wait": booking(nil, outbox.Config{MaxBytes: 50}),
+		"a row in the state's buffer": of(func(buffer []int, d deposit) ([]int, []int, error) {
+			row := append(buffer, d.Cents)
+			return row[:0], row, nil
+		}),
 
 		"an emptied slice with omitempty": of(func(s sparse, d deposit) (sparse, []int, error) {
 			if d.Cents < 0 {

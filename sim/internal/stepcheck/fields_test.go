@@ -46,7 +46,8 @@ func TestEveryFieldOfAPipelineIsConsidered(t *testing.T) {
 	considered := map[reflect.Type][]string{
 		reflect.TypeOf(write.Fold): {
 			"ID", "Read", "ReadFor", "Refs", "Guess", "Step", "Write", "proofSlot", "proof", // They are carried over.
-			"Retry", // The kit has its own schedules.
+			"Retry",   // The kit has its own schedules.
+			"stepper", // It undoes changes in place, which the kit reports.
 			"_",
 		},
 		reflect.TypeOf(write): {

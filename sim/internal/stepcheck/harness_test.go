@@ -40,9 +40,9 @@ type deposit struct {
 
 func (d deposit) id() string { return d.ID }
 
-// deposits repeats IDs with other contents, and yields the empty ID.
+// deposits repeats IDs with other contents.
 func deposits() *rapid.Generator[deposit] {
-	ids := rapid.StringMatching("[a-z]{0,2}")
+	ids := rapid.StringMatching("[a-z]{1,2}")
 	return rapid.Custom(func(t *rapid.T) deposit {
 		return deposit{
 			ID:      ids.Draw(t, "id"),

@@ -42,11 +42,8 @@ func TestMistakesInOldStates(t *testing.T) {
 			s.Lost++
 			return s, 0, nil
 		}),
-		`invariant holds.*earlier lines are omitted`: holding(addsUp, func(sum int, _ deposit) (int, int, error) { return min(sum+1, 100), 1, nil }),
-		`a later step changed the row of i\d+: row\[0\]`: of(func(buffer []int, d deposit) ([]int, []int, error) {
-			row := append(buffer, d.Cents)
-			return row[:0], row, nil
-		}),
+		`invariant holds.*earlier lines are omitted`:     holding(addsUp, func(sum int, _ deposit) (int, int, error) { return min(sum+1, 100), 1, nil }),
+		`a later step changed the row of i\d+: row\[0\]`: of(reusesBuffer),
 	}
 	for want, s := range tests {
 		mustFail(t, long{s}, want)

@@ -66,6 +66,17 @@ func expiring(deadline time.Time) subject {
 	})
 }
 
+// scratch hides the type of its buffer, so the outbox does not copy a row that refers to it.
+type scratch struct {
+	buffer any `json:"-"`
+}
+
+func reusesBuffer(s scratch, d deposit) (scratch, []int, error) {
+	buffer, _ := s.buffer.([]int)
+	row := append(buffer, d.Cents)
+	return scratch{row[:0]}, row, nil
+}
+
 func TestMistakes(t *testing.T) {
 	t.Parallel()
 	const (
@@ -89,10 +100,7 @@ func TestMistakes(t *testing.T) {
 			}
 			return sum.Add(sum, big.NewInt(int64(d.Cents))), 0, nil
 		})},
-		{"overwrites an earlier row", inPlace + "changed the earlier rows", of(func(buffer []int, d deposit) ([]int, []int, error) {
-			row := append(buffer, d.Cents)
-			return row[:0], row, nil
-		})},
+		{"overwrites an earlier row", inPlace + "changed the earlier rows", of(reusesBuffer)},
 		{"changes a shared default", "variable outside the step|shared default", of(func(all accounts, d deposit) (accounts, int, error) {
 			all = maps.Clone(all)
 			if all == nil {
@@ -158,7 +166,7 @@ func TestMistakes(t *testing.T) {
 		{"the ID has the date", "always has the same ID", withID(func(d deposit) string { return d.ID + time.Now().Format(time.DateOnly) })},
 
 		{"the step panics", "nothing panics.*divide by zero.*" + place, of(func(_ int, d deposit) (int, int, error) { return 1 / d.Cents, 0, nil })},
-		{"the ID panics", "nothing panics.*" + place + `.*ID:""`, withID(func(d deposit) string { return d.ID[:1] })},
+		{"the ID panics", "nothing panics.*" + place + `.*ID:"[a-z]"`, withID(func(d deposit) string { return d.ID[:2] })},
 		{"the invariant panics", "the invariant holds.*" + place, holding(func(int, []int) error { panic("oops") }, book)},
 
 		{"a late fee has no row", `the invariant holds" broken: "-1 cents have no row"`, holding(addsUp, func(sum int, _ deposit) (int, int, error) {

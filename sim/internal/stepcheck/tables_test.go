@@ -7,6 +7,8 @@ import (
 	"slices"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/outbox"
 )
@@ -89,7 +91,12 @@ func TestCorrectTables(t *testing.T) {
 		needsID:    {},
 	}
 	for q, config := range tests {
-		t.Run(string(q), func(t *testing.T) { booking(tableThat(q), config).Check(t, t) })
+		s := booking(tableThat(q), config)
+		s.Inputs = rapid.Map(deposits(), func(d deposit) deposit {
+			d.ID = d.ID[1:] // Some are empty.
+			return d
+		})
+		t.Run(string(q), func(t *testing.T) { s.Check(t, t) })
 	}
 }
 
