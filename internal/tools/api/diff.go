@@ -11,10 +11,11 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// change is an incompatible change of a name, such as FoldWrite.Run, in the package in dir.
+// change is an incompatible change in the package in dir. Its name is an exported one, such as FoldWrite.Run, or that of
+// a released example or its file.
 type change struct{ dir, name, what string }
 
-// wholePackage is the name in the change of a removed package.
+// wholePackage is the name in the change of a removed package, or of a program that does not compile.
 const wholePackage = "*"
 
 func incompatible(released, current api) (changes []change) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -41,29 +42,37 @@ func exists(name string) bool {
 }
 
 // dirsWith returns the public directories that hold a file whose name matches pattern.
-func (t tree) dirsWith(pattern string) (dirs []string, err error) {
+func (t tree) dirsWith(pattern *regexp.Regexp) (dirs []string, err error) {
 	err = fs.WalkDir(os.DirFS(string(t)), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
 			return err
 		case entry.IsDir() && (entry.Name()[0] == '.' || entry.Name() == "testdata" || !modules.Published("/"+name)):
 			return fs.SkipDir
-		}
-
-		matches, err := path.Match(pattern, entry.Name())
-		if matches && !slices.Contains(dirs, path.Dir(name)) {
+		case pattern.MatchString(entry.Name()) && !slices.Contains(dirs, path.Dir(name)):
 			dirs = append(dirs, path.Dir(name))
 		}
-		return err
+		return nil
 	})
 	return dirs, err
+}
+
+// filesIn returns the names in dir that match pattern.
+func (t tree) filesIn(dir string, pattern *regexp.Regexp) (names []string, err error) {
+	entries, err := os.ReadDir(t.path(dir))
+	for _, entry := range entries {
+		if pattern.MatchString(entry.Name()) {
+			names = append(names, entry.Name())
+		}
+	}
+	return names, err
 }
 
 // api holds the public packages and commands of a tree by directory.
 type api map[string]*types.Package
 
 func (t tree) load() (api, error) {
-	dirs, err := t.dirsWith("go.mod")
+	dirs, err := t.dirsWith(regexp.MustCompile(`^go\.mod$`))
 	if err != nil {
 		return nil, err
 	}
