@@ -113,7 +113,7 @@ func TestOpenOutboxBesideOtherOptions(t *testing.T) {
 	})
 }
 
-// Open replaces a program of the previous release that does not use it, and the deployment is then rolled back.
+// Open replaces a program of the previous release that wires its outbox by hand, and the deployment is then rolled back.
 func TestOpenOutboxInARollingDeployment(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -26,8 +26,8 @@ const core = "github.com/goferry/goferry"
 
 // TestStrangers releases a clone of HEAD, and publishes it in a folder. For each module it then
 // does what a new user would do, with nothing but the published modules: it copies the examples of
-// the module to another module and runs them. It also
-// copies every example that examples/README.md has steps for.
+// the module to another module and runs them. It also copies every example that examples/README.md
+// has steps for.
 func TestStrangers(t *testing.T) {
 	r := clone(t)
 	before, err := r.lastVersion()

@@ -1,6 +1,6 @@
-// Command payer is built with earlier releases, of which one lacks outbox.Open. It wires an outbox by hand, makes payments
-// until it is killed, and prints their receipts as JSON. Its arguments are the connection string, the schema, "kind" or
-// "table", and a key of configs.
+// Command payer is built with the previous release. It wires an outbox by hand, makes payments until it is killed, and
+// prints their receipts as JSON. Its arguments are the connection string, the schema, "kind" or "table", and a key of
+// configs.
 package main
 
 import (
