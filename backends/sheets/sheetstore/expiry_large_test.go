@@ -24,8 +24,9 @@ func listedIDs(t *testing.T, e durable.Engine) (ids []string) {
 }
 
 func scannedIDs(t *testing.T, e durable.Engine) (ids []string) {
-	for row, err := range e.(rowstore.Scanner).ScanRows(t.Context()) {
-		assert.Must(t, err)
+	_, rows, err := e.(rowstore.TableReader).ReadTables(t.Context())
+	assert.Must(t, err)
+	for _, row := range rows {
 		ids = append(ids, row.ID)
 	}
 	return ids
@@ -36,7 +37,7 @@ func scannedIDs(t *testing.T, e durable.Engine) (ids []string) {
 func TestReadersMissNoRowDuringAnExpiry(t *testing.T) {
 	const tallestSmall = 11_001
 	for _, height := range []int{tallestSmall, tallestSmall + 2, tallestSmall + 100} {
-		for name, read := range map[string]func(*testing.T, durable.Engine) []string{"Rows": listedIDs, "ScanRows": scannedIDs} {
+		for name, read := range map[string]func(*testing.T, durable.Engine) []string{"Rows": listedIDs, "ReadTables": scannedIDs} {
 			t.Run(fmt.Sprint(height, "/", name), func(t *testing.T) {
 				withBook(t, func(t *testing.T, b book) {
 					b.quota = -1

@@ -10,7 +10,8 @@ import (
 
 var _ rowstore.TableReader = engine{}
 
-// ReadTables implements [rowstore.TableReader].
+// ReadTables implements [rowstore.TableReader]. Seq is zero, because no cell tells a row from a later one with its ID. The rows of
+// a key are adjacent, so that a removal has to check few records.
 func (e engine) ReadTables(ctx context.Context) (records []rowstore.Record, rows []rowstore.Row, err error) {
 	start := time.Now()
 	recordCells, rowCells, err := e.scanBoth(ctx)

@@ -1,38 +1,10 @@
 package sheetstore
 
 import (
-	"context"
-	"iter"
-	"time"
-
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 	"github.com/goferry/goferry/internal/stable/rowstore"
 )
-
-var _ rowstore.Scanner = engine{}
-
-// ScanRows implements [rowstore.Scanner] with one read of the table. Seq is zero, because no cell tells a row from a later one with
-// its ID. The rows of a key are adjacent, so that a removal has to check few records.
-func (e engine) ScanRows(ctx context.Context) iter.Seq2[rowstore.Row, error] {
-	return func(yield func(rowstore.Row, error) bool) {
-		start := time.Now()
-		all, err := e.scan(ctx, e.rows, columnRecord, columnID, columnBody, columnFormat)
-		if err != nil {
-			yield(rowstore.Row{}, err)
-			return
-		}
-		e.db.pause.begin(start)
-
-		for _, rows := range groupByRecord(all) {
-			for _, row := range rows {
-				if !yield(decodeRemovable(row), nil) {
-					return
-				}
-			}
-		}
-	}
-}
 
 // groupByRecord returns the rows of each record in their order. The record of the first row comes first.
 func groupByRecord(rows []sheets.Row) (groups [][]sheets.Row) {
