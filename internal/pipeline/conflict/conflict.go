@@ -3,5 +3,5 @@ package conflict
 
 import "errors"
 
-// Err is backends.ErrConflict. It has no method Conflict, which would change how released programs retry and back off.
+// Err is backends.ErrConflict. It is only a class: backends.Error, which wraps it, has the method Conflict.
 var Err = errors.New("conflict: the record is not the one that was read")
