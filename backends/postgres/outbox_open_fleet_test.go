@@ -117,7 +117,7 @@ func TestOpenOutboxBesideOtherOptions(t *testing.T) {
 func TestOpenOutboxInARollingDeployment(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("builds an earlier release")
+		t.Skip("builds the previous release")
 	}
 	source := assert.Value(filepath.Abs("testdata/payer/main.go"))
 	program := released.Build(t, released.Previous, "backends/postgres", source)

@@ -54,8 +54,7 @@ func inspect(t Table, sheet *table) error {
 }
 
 // addSimilarHeaders reports the headers that almost match one of columns, because an import would miss
-// their values. Matching loosely instead would make processes of earlier releases add a second column.
-// existing has the columns that the table has already.
+// their values. existing has the columns that the table has already.
 func (p *problems) addSimilarHeaders(tab *grid.Tab, columns []string, existing ...string) {
 	_, header, _ := headerOf(tab)
 	for _, name := range union(header, columns)[len(header):] {

@@ -1,4 +1,4 @@
-// Package released extracts earlier releases from the git history and builds their programs.
+// Package released extracts a release from the git history and builds its programs.
 package released
 
 import (
