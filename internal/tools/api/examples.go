@@ -12,8 +12,7 @@ import (
 	"strings"
 )
 
-// exampleFile matches example_test.go, example_X_test.go and X_example_test.go. These files must need no other test file
-// of their package.
+// exampleFile matches example_test.go, example_X_test.go and X_example_test.go.
 var exampleFile = regexp.MustCompile(`^(example.*|.*_example)_test\.go$`)
 
 // needsServer matches the directories whose examples are only compiled.
@@ -59,19 +58,33 @@ type examples struct {
 func (e examples) program() string { return filepath.Join(e.temp, "examples.exe") }
 
 // compile builds the program of the files that still compile. It returns a change for each other file, and the names of the
-// program's examples and tests. Only a test can show how to use a kit.
+// examples and tests in example files. Only a test can show how to use a kit.
 func (e examples) compile() (rejected []change, names []string, err error) {
 	files, err := e.old.filesIn(e.dir, exampleFile)
 	if err != nil {
 		return nil, nil, err
 	}
 
-	// Each round leaves out the files that the compiler names. The next one finds those that depend on them.
+	declared, err := e.old.declarationsIn(e.dir)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	// Each round adds the released test files whose helpers are missing. If there are none, it leaves out the files that the
+	// compiler names, and the next round finds those that depend on them.
+	tried := slices.Clone(files)
 	for len(files) > 0 {
 		err := e.build(files)
 		if err == nil {
 			list, err := e.root.run(e.dir, e.program(), "-test.list=^(Example|Test)")
-			return rejected, strings.Fields(string(list)), err
+			return rejected, slices.DeleteFunc(strings.Fields(string(list)), declared.isHelper), err
+		}
+
+		helpers := declared.helpersFor(err, tried)
+		if len(helpers) > 0 {
+			files = append(files, helpers...)
+			tried = append(tried, helpers...)
+			continue
 		}
 
 		var others []string
@@ -97,7 +110,7 @@ func complaintsAbout(file string, err error) []string {
 }
 
 func (e examples) build(files []string) error {
-	tests, err := e.root.filesIn(e.dir, regexp.MustCompile(`_test\.go$`))
+	tests, err := e.root.filesIn(e.dir, testFile)
 	if err != nil {
 		return err
 	}
