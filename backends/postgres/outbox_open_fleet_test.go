@@ -113,11 +113,11 @@ func TestOpenOutboxBesideOtherOptions(t *testing.T) {
 	})
 }
 
-// Open replaces a program of the previous release that does not use it, and the deployment is then rolled back.
+// Open replaces a program of the previous release that wires its outbox by hand, and the deployment is then rolled back.
 func TestOpenOutboxInARollingDeployment(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("builds an earlier release")
+		t.Skip("builds the previous release")
 	}
 	source := assert.Value(filepath.Abs("testdata/payer/main.go"))
 	program := released.Build(t, released.Previous, "backends/postgres", source)
