@@ -30,6 +30,7 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"freeze":                  childFreeze,
 
 	"table in two steps":     connecting(tableKits["table in two steps"].writeForever),
+	"table with no options":  connecting(tableKits["table with no options"].writeForever),
 	"table with a cache":     connecting(tableKits["table with a cache"].writeForever),
 	"table with shared keys": connecting(tableKits["table with shared keys"].writeForever),
 	"table as under Open":    connecting(tableKits["table as under Open"].writeForever),

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
@@ -50,10 +51,15 @@ func (s moveScene) move(edits ...string) error {
 
 func (s moveScene) openTable() *outbox.Store[movedRow] {
 	s.t.Helper()
+	return outbox.OnEngine[movedRow](s.openEngine())
+}
+
+func (s moveScene) openEngine() durable.Engine {
+	s.t.Helper()
 	db := open(s.t, s.pool, postgres.Config{})
 	engine, err := postgres.OpenTable[movedRow](s.t.Context(), db, "stock", postgres.Table{Name: "movement", Key: "sku", ID: "id"})
 	assert.Must(s.t, err)
-	return outbox.OnEngine[movedRow](engine)
+	return engine
 }
 
 // movePipeline adds 5 to the stock for each ID.

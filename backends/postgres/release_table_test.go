@@ -18,12 +18,13 @@ func writeTableFixture(s moveScene) {
 	s.add(s.old, outbox.Config{}, "moved", "a", "b")
 	assert.Must(s.t, s.move())
 
-	table := s.openTable()
-	s.add(table, outbox.Config{}, "settled", "a", "b")
+	stores := valueStoresOf[movedRow](s.openEngine())
+	table := stores.direct
+	s.add(stores.inTwoWrites, outbox.Config{}, "settled", "a", "b")
 	s.add(table, writeThrough, "through", "a", "b")
 	s.add(table, outbox.Config{WriteThrough: true, Window: 2}, "window", "a", "b")
 	s.add(table, writeThrough, "waiting", "a")
-	s.add(moveRefusing{table}, outbox.Config{}, "waiting", "b")
+	s.add(moveRefusing{stores.inTwoWrites}, outbox.Config{}, "waiting", "b")
 }
 
 // resumeTableFixture checks what writeTableFixture has stored, and goes on with each key.

@@ -140,7 +140,7 @@ func (s stockTable) wantBadInputsToFailAlone(lanes submitter[movement, movement]
 	s.wantNumbered(keys * len(badMovements()))
 }
 
-// A process without WriteThrough has left a row waiting.
+// An earlier program has left a row waiting.
 func TestATableJudgesItsRows_NoRowJoinsThoseThatWait(t *testing.T) {
 	t.Parallel()
 	for name, config := range judgingConfigs {
@@ -148,7 +148,7 @@ func TestATableJudgesItsRows_NoRowJoinsThoseThatWait(t *testing.T) {
 			s := newStockTable(t, plainMovements, nil)
 			bad := movementOf("waits")
 			bad.Warehouse = 9
-			assert.Equal(t, assert.Value(s.submit(outbox.Config{}, "k", bad)).Status, projected.Committed)
+			assert.Equal(t, assert.Value(s.inTwoWrites().submit(outbox.Config{}, "k", bad)).Status, projected.Committed)
 
 			s.book(config, "k", "a")
 			bad.ID = "refused"
@@ -220,11 +220,14 @@ func (e unwrappingEngine) Unwrap() any { return e.Engine }
 func TestTableLetsAnOperatorEndTheWaitOfARow(t *testing.T) {
 	t.Parallel()
 	s := newStockTable(t, movementsByTime+movementGuards, nil)
+	earlier := movementsWith(withoutRetries(outbox.Config{})).Provide(s.inTwoWrites().store)
+
+	// A wrapper takes no new input, but can still insert the rows that wait.
 	forms := map[string]struct {
 		table  outbox.Table[movement]
 		config outbox.Config
 	}{
-		"two steps":         {s.store, outbox.Config{}},
+		"defaults":          {s.store, outbox.Config{}},
 		"wrapped store":     {struct{ outbox.Table[movement] }{s.store}, writeThrough},
 		"opaque engine":     {outbox.OnEngine[movement](opaqueEngine{s.engine}), writeThrough},
 		"unwrapping engine": {outbox.OnEngine[movement](unwrappingEngine{s.engine}), sharedKeys},
@@ -234,7 +237,7 @@ func TestTableLetsAnOperatorEndTheWaitOfARow(t *testing.T) {
 		write := movementsWith(withoutRetries(form.config)).Provide(form.table)
 
 		for i, bad := range badMovements() {
-			outcomes := assert.Value(write.Call(t.Context(), key, []movement{bad, movementOf(bad.ID + ", good")}))
+			outcomes := assert.Value(earlier.Call(t.Context(), key, []movement{bad, movementOf(bad.ID + ", good")}))
 			assert.Equal(t, outcomes[0].Status, projected.Committed)
 			assert.ErrorIs(t, outcomes[0].Err, backends.ErrInvalid)
 			assert.NotContains(t, fmt.Sprint(outcomes[0].Err), "SECRET")

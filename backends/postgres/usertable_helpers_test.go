@@ -48,8 +48,9 @@ const (
 		CREATE TABLE SCHEMA.late PARTITION OF SCHEMA.movement FOR VALUES FROM ('2020-01-01') TO (MAXVALUE);`
 )
 
-// judgingConfigs are those with which a constraint refuses an input.
+// judgingConfigs has a config for each way in which an input reaches the table that judges its row.
 var judgingConfigs = map[string]outbox.Config{
+	"defaults":      {},
 	"write-through": {WriteThrough: true},
 	"cache":         {WriteThrough: true, CacheBytes: 1 << 20},
 	"shared keys":   {SharedKeys: true},
@@ -83,6 +84,12 @@ func (s stockTable) anotherProcess(set func(*pgxpool.Config)) stockTable {
 	s.engine, err = openMovements(s.t.Context(), s.db)
 	assert.Must(s.t, err)
 	s.store = outbox.OnEngine[movement](s.engine)
+	return s
+}
+
+// inTwoWrites returns s as a process whose new rows wait in their records.
+func (s stockTable) inTwoWrites() stockTable {
+	s.store = outbox.OnEngine[movement](postgres.InTwoWrites[movement](s.engine))
 	return s
 }
 

@@ -42,6 +42,7 @@ type tableKit struct {
 	config     outbox.Config
 	definition string
 	key        func(n int) string // It may be nil.
+	twoWrites  bool               // Rows wait in their records, as those do that the table inherits.
 }
 
 const (
@@ -53,7 +54,8 @@ const (
 
 // tableKits has the runs by the names of their children.
 var tableKits = map[string]tableKit{
-	"table in two steps":     {definition: tableKitPlain},
+	"table in two steps":     {definition: tableKitPlain, twoWrites: true},
+	"table with no options":  {definition: tableKitPlain},
 	"table with a cache":     {config: outboxtest.Cached, definition: tableKitByTime, key: numberedUUID},
 	"table with shared keys": {config: sharedKeys, definition: tableKitPlain},
 	"table as under Open":    {config: sharedAndCached, definition: tableKitPlain},
@@ -62,7 +64,11 @@ var tableKits = map[string]tableKit{
 func numberedUUID(n int) string { return fmt.Sprintf("abcdef00-0000-4000-8000-%012d", n) }
 
 func (k tableKit) store(db *postgres.DB) *outbox.Store[tableKitRow] {
-	return outbox.OnEngine[tableKitRow](ensureTable[tableKitRow](db, "typed", k.definition))
+	engine := ensureTable[tableKitRow](db, "typed", k.definition)
+	if k.twoWrites {
+		engine = postgres.InTwoWrites[tableKitRow](engine)
+	}
+	return outbox.OnEngine[tableKitRow](engine)
 }
 
 func (k tableKit) kit(open func(*testing.T) *outbox.Store[tableKitRow]) *outboxKit[tableKitRow] {
@@ -94,7 +100,7 @@ func TestTableKit(t *testing.T) {
 			tellOutbox(s, kit)
 			kit.Child.Start = s.startsWriter(name)
 			kit.Child.Open = func(t *testing.T, dir string) outbox.Table[tableKitRow] { return s.leftByWriter(t, dir) }
-			if k.config.WriteThrough || k.config.SharedKeys { // Two steps commit a record as the bundled store does.
+			if k.config.WriteThrough || k.config.SharedKeys { // The others commit as one of these, or as the bundled store does.
 				kit.Server.Start = func(t *testing.T) (table outbox.Table[tableKitRow], kill, restart func()) { return s.start(t) }
 			}
 			kit.Test(t)

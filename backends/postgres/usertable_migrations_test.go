@@ -40,6 +40,7 @@ func TestTableFollowsAWidenedColumn(t *testing.T) {
 	var processes []stockTable
 	for i, mode := range queryModes {
 		s := first.anotherProcess(inMode(mode))
+		s.store = valueStoresOf[movement](s.engine).on(configs[i])
 		s.book(configs[i], fmt.Sprint(i), "a")
 		s.book(configs[i], fmt.Sprint(i), "b")
 		processes = append(processes, s)
@@ -69,7 +70,9 @@ func TestTableIsMigratedUnderLoad(t *testing.T) {
 	done := make(chan struct{})
 
 	for process, config := range []outbox.Config{{}, judgingConfigs["cache"], sharedKeys} {
-		lanes := s.anotherProcess(nil).lanesByID(config)
+		writer := s.anotherProcess(nil)
+		writer.store = valueStoresOf[movement](writer.engine).on(config)
+		lanes := writer.lanesByID(config)
 		for caller := range 6 {
 			callers.Go(func() {
 				for {

@@ -71,7 +71,7 @@ func moneyRowOf(text string) moneyRow {
 type moneyStore struct {
 	pool  *pgxpool.Pool
 	db    *postgres.DB
-	store *outbox.Store[moneyRow]
+	store valueStores[moneyRow]
 }
 
 func newMoneyStore(t *testing.T, s *pgserver.Server, config postgres.Config) moneyStore {

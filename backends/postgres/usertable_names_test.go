@@ -114,7 +114,7 @@ func TestTableWithOddNames(t *testing.T) {
 
 				engine, err := postgres.OpenTable[oddlyNamed](t.Context(), db, fmt.Sprint("odd", i), table)
 				assert.Must(t, err)
-				store := outbox.OnEngine[oddlyNamed](engine)
+				store := valueStoresOf[oddlyNamed](engine)
 
 				for _, config := range []outbox.Config{{}, judgingConfigs["cache"], sharedKeys} {
 					for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}} {

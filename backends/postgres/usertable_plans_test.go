@@ -129,7 +129,7 @@ func (p plannedTable) use(last int) {
 	step := func(n int, _ string) (int, plannedRow, error) { return n + 1, plannedRow{}, nil }
 
 	for _, config := range commitPaths {
-		write := outbox.New(identity[string], step, config).Provide(outbox.OnEngine[plannedRow](p.engine))
+		write := outbox.New(identity[string], step, config).Provide(valueStoresOf[plannedRow](p.engine).on(config))
 		cold := fresh()
 		for _, key := range []string{hot, cold} {
 			repeated := hot

@@ -90,7 +90,7 @@ func TestTableKeepsARowWaitingWhileAnotherKeyHasItsID(t *testing.T) {
 	t.Parallel()
 	forTablesWithUniqueIDs(t, func(t *testing.T, s stockTable) {
 		s.book(outbox.Config{}, "first", "a")
-		outcome := assert.Value(s.submit(outbox.Config{}, "second", movementOf("a")))
+		outcome := assert.Value(s.inTwoWrites().submit(outbox.Config{}, "second", movementOf("a")))
 		assert.Equal(t, outcome.Status, projected.Committed)
 		assert.Equal(t, outcome.Result.Duplicate, false)
 
@@ -113,8 +113,9 @@ func TestTableSkipsARowThatIsInsertedConcurrently(t *testing.T) {
 		rows := []durable.StoredRow{{ID: "a", Body: body}, {ID: "b", Body: body}, {ID: "b", Body: body}}
 		writes := []func(){func() { assert.NoError(t, s.engine.Put(t.Context(), "k", rows)) }}
 		for _, config := range valuePaths {
+			store := valueStoresOf[movement](s.engine).on(config)
 			writes = append(writes, func() {
-				outcomes, err := movementsWith(withoutRetries(config)).Provide(s.store).Call(t.Context(), "k", []movement{movementOf("a"), movementOf("b")})
+				outcomes, err := movementsWith(withoutRetries(config)).Provide(store).Call(t.Context(), "k", []movement{movementOf("a"), movementOf("b")})
 				assert.NoError(t, err)
 				for _, outcome := range outcomes {
 					assert.NoError(t, outcome.Err)

@@ -3,7 +3,6 @@ package postgres_test
 import (
 	"fmt"
 	"log/slog"
-	"maps"
 	"strings"
 	"sync"
 	"testing"
@@ -173,8 +172,6 @@ func TestTableGetsAFieldWithAForeignKey(t *testing.T) {
 		movement
 		Origin *int64 `json:",omitzero"`
 	}
-	configs := map[string]outbox.Config{"two steps": {}}
-	maps.Copy(configs, judgingConfigs)
 
 	old := newStockTable(t, plainMovements, nil)
 	old.run("ALTER TABLE SCHEMA.movement ADD origin int REFERENCES SCHEMA.warehouse")
@@ -183,7 +180,7 @@ func TestTableGetsAFieldWithAForeignKey(t *testing.T) {
 	table := postgres.Table{Name: db.In("SCHEMA.movement"), Key: "sku", ID: "id"}
 	store := outbox.OnEngine[withOrigin](assert.Value(postgres.OpenTable[withOrigin](t.Context(), db, "stock", table)))
 
-	for key, config := range configs {
+	for key, config := range judgingConfigs {
 		book := func(id string, origin *int64) outbox.Result[withOrigin] {
 			step := func(count int, id string) (int, withOrigin, error) {
 				return count + 1, withOrigin{movementOf(id), origin}, nil

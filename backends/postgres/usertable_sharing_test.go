@@ -88,7 +88,7 @@ func TestTableRoundTripsPerBatch(t *testing.T) {
 		config outbox.Config
 		want   []int64
 	}{
-		{outbox.Config{}, []int64{3, 3, 3, 1}},
+		{outbox.Config{}, []int64{2, 2, 2, 1}},
 		{writeThrough, []int64{2, 2, 2, 1}},
 		{outboxtest.Cached, []int64{2, 1, 1, 2}},
 		{sharedKeys, []int64{2, 2, 2, 2}},
@@ -122,7 +122,7 @@ func TestTableLagCountsItsOwnWaitingKeys(t *testing.T) {
 	ctx, s := t.Context(), newStockTable(t, plainMovements, nil)
 	write := movementsWith(outbox.Config{})
 
-	assert.Value(write.Fold.Provide(s.store).Call(ctx, "k", []movement{movementOf("a")}))
+	assert.Value(write.Fold.Provide(s.inTwoWrites().store).Call(ctx, "k", []movement{movementOf("a")}))
 	assert.Equal(t, assert.Value(s.engine.Lag(ctx)).Pending, 1)
 	assert.Equal(t, assert.Value(s.db.Kind("other").Lag(ctx)).Pending, 0)
 

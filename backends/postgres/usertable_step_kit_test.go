@@ -1,6 +1,8 @@
 package postgres_test
 
 import (
+	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"strings"
@@ -9,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
@@ -30,10 +33,19 @@ func wideStockChanges() *rapid.Generator[StockChange] {
 
 // testStepOnTable tests the step of ExampleOpenTable on engine, whose database has the product "bolt".
 func testStepOnTable(t *testing.T, engine durable.Engine) {
-	table := outbox.OnEngine[Movement](engine)
+	type record = outbox.Record[Stock, Movement]
 
-	kit := sim.ForOutboxStep(inventory, wideStockChanges())
-	kit.Table = struct{ outbox.Table[Movement] }{table} // Without this wrapper, a refused row may only be logged.
+	write := inventory
+	write.Fold.Write = func(table outbox.Table[Movement], ctx context.Context, key string, read, next record) (record, error) {
+		stored, err := inventory.Fold.Write(table, ctx, key, read, next)
+		if errors.Is(err, backends.ErrInvalid) {
+			return stored, errors.New(err.Error()) // Without its class, a refusal fails the test.
+		}
+		return stored, err
+	}
+
+	kit := sim.ForOutboxStep(write, wideStockChanges())
+	kit.Table = outbox.OnEngine[Movement](engine)
 	kit.Key = func(int) string {
 		deleteTestKey(t, engine, "bolt")
 		return "bolt"
@@ -79,8 +91,8 @@ func TestStepOnATypedTableWithMistakes(t *testing.T) {
 
 	mistakes := map[string]struct{ change, report string }{
 		"rounding": {"ALTER at TYPE timestamptz(3)", `equal the model.*row\.At`},
-		"overflow": {"ALTER on_hand TYPE smallint", "serves every request.*the row of i"},
-		"check":    {"ADD CHECK (quantity <> 0)", "serves every request.*the row of i"},
+		"overflow": {"ALTER on_hand TYPE smallint", "serves every request.*commit.*on_hand"},
+		"check":    {"ADD CHECK (quantity <> 0)", "serves every request.*commit.*movement_quantity_check"},
 	}
 
 	const inChild = "GOFERRY_TEST_STEP_MISTAKES"

@@ -42,7 +42,7 @@ func TestATableJudgesItsRows_ABrokenTriggerBlamesNoInput(t *testing.T) {
 	for name, ddl := range faults {
 		t.Run(name, func(t *testing.T) {
 			s := newStockTable(t, movementsByTime+ddl, nil)
-			for key, config := range commitPaths[1:] {
+			for key, config := range commitPaths {
 				batch := []movement{movementOf(fmt.Sprint(key, "a")), secretMovement(fmt.Sprint(key, "b")), movementOf(fmt.Sprint(key, "c"))}
 				_, errs := s.lanesByID(config).SubmitAll(t.Context(), batch)
 
@@ -64,7 +64,7 @@ func TestTableLetsOnlyTheRowsWaitThatMeetABrokenTrigger(t *testing.T) {
 	t.Parallel()
 	for _, wrapped := range []bool{false, true} {
 		s := newStockTable(t, plainMovements+audited("(note text NOT NULL)"), nil)
-		var table outbox.Table[movement] = s.store
+		var table outbox.Table[movement] = s.inTwoWrites().store
 		if wrapped {
 			table = struct{ outbox.Table[movement] }{table}
 		}

@@ -83,18 +83,14 @@ func TestTableWarnsOnceOfAZeroOverADefault(t *testing.T) {
 
 	for key, config := range valuePaths {
 		process := s.anotherProcess(nil)
+		process.store = valueStoresOf[movement](process.engine).on(config)
 		bookWithoutTime := func(id string) string {
 			return loggedDuring(func() {
 				assert.NoError(t, assert.Value(process.submit(config, key, movement{ID: id, Warehouse: 1})).Err)
 			})
 		}
 
-		first := loggedDuring(func() { process.book(config, key, "a") })
-		if key == "two steps" {
-			wantOneWarning(t, first, twoStepsWarning)
-		} else {
-			assert.Equal(t, first, "")
-		}
+		assert.Equal(t, loggedDuring(func() { process.book(config, key, "a") }), "")
 		assert.Contains(t, bookWithoutTime("b"), "WARN", "overwrites the default", "column=at")
 
 		s.run("ALTER TABLE SCHEMA.movement ALTER number TYPE bigint")

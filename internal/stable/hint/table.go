@@ -4,17 +4,24 @@ import (
 	"context"
 	"errors"
 	"reflect"
+
+	"github.com/goferry/goferry/failure"
 )
 
 // TypedEngine is an engine whose rows are the columns of a user's table. It is a [RowCommitter], an [UnreadCommitter] and a
 // [RoundEngine] for a [TypedRow]. Find it with a type assertion too.
 //
 // The table's constraints judge the rows, so a refusal of CommitWithRows is the batch's answer. CommitWithRows also takes
-// the fence of a pending record, which stays pending.
+// the fence of a pending record, which stays pending. The engine's Commit refuses a new waiting row with [ErrWrapped].
 type TypedEngine interface {
 	// RowType returns the type whose fields are the columns.
 	RowType() reflect.Type
 }
+
+// ErrWrapped is the permanent refusal of a [TypedEngine] that a wrapper hides from its outbox.
+var ErrWrapped = failure.New("a wrapper hides the transactions of postgres.OpenTable, so the table could not refuse an input: " +
+	"give its engine directly to outbox.OnEngine, and that result directly to the outbox; " +
+	"for tracing see docs/operations.md#tracing, and for tests docs/testing.md#on-your-table")
 
 // ErrNoPartition is wrapped by a transient refusal of a [TypedEngine] that may concern only some of the rows, and that is
 // unlikely to end within a call's retries.

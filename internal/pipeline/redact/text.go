@@ -1,0 +1,87 @@
+package redact
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+var (
+	// postgresError matches a server error as pgx or lib/pq formats it, and all text after it, which may be the
+	// error's detail. The severity, such as ERROR, may be in another language. The SQLSTATE code may be missing,
+	// because stored error texts are truncated.
+	postgresError = regexp.MustCompile(`(?s)(?:\p{Lu}{4,}|\p{Lo}+|\bpq): .*\(SQLSTATE (\w{5})\).*|\b(?:ERROR|pq): .*`)
+
+	// harmlessMessages are those of a server that name database objects but no values.
+	harmlessMessages = strings.Join([]string{
+		`(?:relation|column|schema) "[\w.]+"(?: of relation "\w+")? does not exist`,
+		`(?:duplicate key value|[a-z ]+ "\w+"(?: of relation "\w+")?) violates [a-z -]+ constraint(?: "\w+")?`,
+		`permission denied for [a-z ]+ \w+`,
+		`canceling statement due to [a-z ]+`,
+		`deadlock detected`,
+		`[a-z ]+; the message is in the server's log`, // Package postgres has redacted it.
+	}, "|")
+
+	// harmlessError matches the errors that have such a message, or are about a connection. It looks at the message and
+	// not just at the SQLSTATE code, because a trigger can raise an error with any code.
+	harmlessError = regexp.MustCompile(`^(?:FATAL: [^()]*|ERROR: (?:` + harmlessMessages + `)) \(SQLSTATE \w{5}\)$|` +
+		`^pq: (?:` + harmlessMessages + `|SSL is not enabled on the server|password authentication failed for user "\w+")(?: \(\w{5}\))?$`)
+
+	// driverErrors are the other messages that quote values, with their replacements.
+	driverErrors = []struct {
+		message     *regexp.Regexp
+		replacement string
+	}{
+		{regexp.MustCompile(`(?s)(?:(?:bulk )?write exception: |E11000 ).*`), "MongoDB rejected the write"},
+		{regexp.MustCompile(`(?s)\bError (\d{4})(?: \(\w{5}\))?: .*`), "database error $1"}, // MySQL.
+		{regexp.MustCompile(`(?s)(?:unable to encode (?:a value( as [\w ]+$)?)?|sql: converting argument ).*`), "unable to encode a value$1"},
+		{regexp.MustCompile(`(?s)(?:can't scan into dest|sql: Scan error on column).*`), "unable to scan a value"},
+	}
+)
+
+// Text returns text on one line, without the driver messages that may quote row values.
+func Text(text string) string {
+	text = postgresError.ReplaceAllStringFunc(text, redactPostgresError)
+	for _, driver := range driverErrors {
+		text = driver.message.ReplaceAllString(text, driver.replacement)
+	}
+	return oneLine(text)
+}
+
+func oneLine(text string) string {
+	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+}
+
+// redactPostgresError returns the replacement for a match of postgresError. Of a message that may quote
+// values, it keeps only the SQLSTATE code.
+func redactPostgresError(message string) string {
+	if harmlessError.MatchString(message) {
+		return message
+	}
+	if code := postgresError.FindStringSubmatch(message)[1]; code != "" {
+		return "database error, see the server log (SQLSTATE " + code + ")"
+	}
+	return "database error, see the server log"
+}
+
+// sqlError is an error of an SQL driver.
+type sqlError interface {
+	error
+	SQLState() string
+}
+
+// Message is [Text] for the text of err.
+func Message(err error) string {
+	text := err.Error()
+
+	// An SQL driver's error is recognized by its type, whatever the format of its message. That message and all text
+	// after it are replaced by the SQLSTATE code.
+	if sqlErr, ok := errors.AsType[sqlError](err); ok && !harmlessError.MatchString(sqlErr.Error()) {
+		if before, _, found := strings.Cut(text, sqlErr.Error()); found {
+			text = before + "SQLSTATE " + sqlErr.SQLState()
+		}
+	}
+
+	return Text(strings.ReplaceAll(text, "\x00", ""))
+}
