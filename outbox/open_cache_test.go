@@ -64,12 +64,18 @@ func TestTheRequestsOfEachConfigWithAndWithoutOpen(t *testing.T) {
 
 // The duplicate fails the commit of the cached record, and the read that follows must not need a retry.
 func TestOpenAnswersADuplicateAfterAProgramHasReplacedRetry(t *testing.T) {
-	assert.InBubble(t, func(t *testing.T) {
-		l, tx := newEmptyTxLedger(t, outbox.Config{CacheBytes: 1 << 20})
-		l.write.Fold.Retry = noRetries
+	t.Parallel()
+	for name, config := range map[string]outbox.Config{
+		"New has set no Guess": {CacheBytes: 1 << 20},
+		"New has set a Guess":  cached,
+	} {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			l, tx := newEmptyTxLedger(t, config)
+			l.write.Fold.Retry = noRetries
 
-		assert.EqualSlices(t, requestsUnderOpen(l, tx), requestsWithCache)
-	})
+			assert.EqualSlices(t, requestsUnderOpen(l, tx), requestsWithCache)
+		})
+	}
 }
 
 func TestOpenGivesItsCacheToAFoldWithoutAGuess(t *testing.T) {
