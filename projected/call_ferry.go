@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/pipeline/redact"
 	"github.com/goferry/goferry/internal/pipeline/unshare"
 	"github.com/goferry/goferry/schedule"
 )
@@ -84,11 +85,11 @@ func (b *bound[R, E, K, I, ID, S, O]) projectAsFollowUp(
 			return err
 		})
 
-		// To the ferry, a projection that leaves any entry pending has failed.
+		// To the ferry, a projection that leaves any entry pending has failed. It may log the error.
 		for _, reason := range pending {
-			return cmp.Or(cause, reason, ErrNoCause)
+			return redact.Error(cmp.Or(cause, reason, ErrNoCause))
 		}
-		return cause
+		return redact.Error(cause)
 	})
 
 	if progress == callctx.Finished {

@@ -49,6 +49,8 @@ type Outcome[E error, O any] struct {
 	Result O
 	// Err says why the status is Committed. It is the error with which the projection returned this
 	// input as pending, or the last failure of the projection as a whole. It is nil for Projected.
+	// If several entries are pending with one error, its text has passed through [Redact], because it
+	// may quote any of them. errors.As still finds the driver's error.
 	Err error
 }
 

@@ -1,87 +1,50 @@
 package projected
 
 import (
-	"errors"
-	"regexp"
+	"maps"
 	"strings"
-	"unicode"
-)
 
-var (
-	// postgresError matches a server error as pgx or lib/pq formats it, and all text after it, which may be the
-	// error's detail. The severity, such as ERROR, may be in another language. The SQLSTATE code may be missing,
-	// because stored error texts are truncated.
-	postgresError = regexp.MustCompile(`(?s)(?:\p{Lu}{4,}|\p{Lo}+|\bpq): .*\(SQLSTATE (\w{5})\).*|\b(?:ERROR|pq): .*`)
-
-	// harmlessError matches the server errors that name database objects but no values. It looks at the message and
-	// not just at the SQLSTATE code, because a trigger can raise an error with any code.
-	harmlessError = regexp.MustCompile(`^(?:FATAL: [^()]*|ERROR: (?:` + strings.Join([]string{
-		`(?:relation|column|schema) "[\w.]+"(?: of relation "\w+")? does not exist`,
-		`(?:duplicate key value|[a-z ]+ "\w+"(?: of relation "\w+")?) violates [a-z -]+ constraint(?: "\w+")?`,
-		`permission denied for [a-z ]+ \w+`,
-		`canceling statement due to [a-z ]+`,
-		`deadlock detected`,
-		`[a-z ]+; the message is in the server's log`, // Package postgres has redacted it.
-	}, "|") + `)) \(SQLSTATE \w{5}\)$`)
-
-	// driverErrors are the other messages that quote values, with their replacements.
-	driverErrors = []struct {
-		message     *regexp.Regexp
-		replacement string
-	}{
-		{regexp.MustCompile(`(?s)(?:(?:bulk )?write exception: |E11000 ).*`), "MongoDB rejected the write"},
-		{regexp.MustCompile(`(?s)\bError (\d{4})(?: \(\w{5}\))?: .*`), "database error $1"}, // MySQL.
-		{regexp.MustCompile(`(?s)(?:unable to encode (?:a value( as [\w ]+$)?)?|sql: converting argument ).*`), "unable to encode a value$1"},
-		{regexp.MustCompile(`(?s)(?:can't scan into dest|sql: Scan error on column).*`), "unable to scan a value"},
-	}
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/redact"
 )
 
 // Redact returns the text of a view's error on one line, without the driver messages that may quote
 // row values. It recognizes those of pgx, lib/pq, database/sql, MySQL and MongoDB writes, and keeps all
 // other text. The causes of stalls and of skipped or parked work are redacted before they are stored.
 // Use Redact for errors that you log, and for stored causes that may not have been redacted.
-func Redact(text string) string {
-	text = postgresError.ReplaceAllStringFunc(text, redactPostgresError)
-	for _, driver := range driverErrors {
-		text = driver.message.ReplaceAllString(text, driver.replacement)
-	}
-	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
-}
-
-// redactPostgresError returns the replacement for a match of postgresError. Of a message that may quote
-// values, it keeps only the SQLSTATE code.
-func redactPostgresError(message string) string {
-	if harmlessError.MatchString(message) {
-		return message
-	}
-	if code := postgresError.FindStringSubmatch(message)[1]; code != "" {
-		return "database error, see the server log (SQLSTATE " + code + ")"
-	}
-	return "database error, see the server log"
-}
-
-// sqlError is an error of an SQL driver.
-type sqlError interface {
-	error
-	SQLState() string
-}
+func Redact(text string) string { return redact.Text(text) }
 
 // maxCauseBytes is how much of the text of a view's error is stored.
 const maxCauseBytes = 200
 
 // causeText returns the text of err as it is stored: redacted, truncated, and valid UTF-8 without NUL bytes.
 func causeText(err error) string {
-	text := err.Error()
+	text := redact.Message(err)
+	text = text[:min(len(text), maxCauseBytes)]
+	return strings.ToValidUTF8(text, "")
+}
 
-	// An SQL driver's error is recognized by its type, whatever the format of its message. That message and all text
-	// after it are replaced by the SQLSTATE code.
-	if sqlErr, ok := errors.AsType[sqlError](err); ok && !harmlessError.MatchString(sqlErr.Error()) {
-		if before, _, found := strings.Cut(text, sqlErr.Error()); found {
-			text = before + "SQLSTATE " + sqlErr.SQLState()
+// redactShared returns pending with the causes redacted that several entries share. Such a cause is usually the error of
+// one statement for all their rows, and may quote any of them. A panic of a cause's method is returned as err.
+func redactShared[ID comparable](pending Projection[ID]) (redacted Projection[ID], err error) {
+	defer failure.Recover(&err)
+
+	idsByText := map[string][]ID{}
+	for id, cause := range pending {
+		if cause != nil {
+			text := cause.Error()
+			idsByText[text] = append(idsByText[text], id)
 		}
 	}
 
-	text = Redact(strings.ReplaceAll(text, "\x00", ""))
-	text = text[:min(len(text), maxCauseBytes)]
-	return strings.ToValidUTF8(text, "")
+	redacted = maps.Clone(pending) // The map belongs to the view.
+	for _, ids := range idsByText {
+		if len(ids) == 1 || !redact.Needed(pending[ids[0]]) {
+			continue
+		}
+		for _, id := range ids {
+			redacted[id] = redact.Error(pending[id])
+		}
+	}
+	return redacted, nil
 }

@@ -1,12 +1,18 @@
 package projected_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -18,6 +24,7 @@ func TestRedact(t *testing.T) {
 		{"FEHLER: no credit for\na@example.com (SQLSTATE P0001)", withheld + " (SQLSTATE P0001)"},
 		{`ERROR: invalid input syntax for type uuid: "a@exam`, withheld},
 		{`pq: invalid input syntax for type uuid: "a@example.com"`, withheld},
+		{"pq: deadlock detected\npq: no credit for a@example.com", withheld},
 		{"ERROR: a@example.com (SQLSTATE P0001)\nERROR: aborted (SQLSTATE 25P02)", withheld + " (SQLSTATE 25P02)"},
 		{`args[0]: unable to encode "a@example.com" into binary format`, "args[0]: unable to encode a value"},
 		{`put: write exception: write errors: [E11000 dup key: { _id: "a@example.com" }]`, "put: MongoDB rejected the write"},
@@ -36,6 +43,9 @@ func TestRedact(t *testing.T) {
 		`FATAL: password authentication failed for user "app" (SQLSTATE 28P01)`,
 		"ERROR: canceling statement due to lock timeout (SQLSTATE 55P03)",
 		"unable to encode a value as int4",
+		"pq: SSL is not enabled on the server",
+		`pq: relation "lines" does not exist`,
+		`pq: password authentication failed for user "app" (28P01)`,
 	} {
 		tests = append(tests, struct{ cause, want string }{kept, kept})
 	}
@@ -65,4 +75,80 @@ func TestStoredCausesQuoteNoValues(t *testing.T) {
 			})
 		})
 	}
+}
+
+// errQuoting has the format of go-sql-driver/mysql.
+var errQuoting = errors.New("Error 1062 (23000): Duplicate entry 'ann@example.com' for key 'email'")
+
+func wantRedacted(t *testing.T, text string) {
+	t.Helper()
+	assert.Contains(t, text, "database error 1062")
+	assert.NotContains(t, text, "ann@")
+}
+
+func TestOnlyTheCallerOfABlockingEntryGetsItsValues(t *testing.T) {
+	t.Parallel()
+	s := newShelf(t)
+	s.fail = func(backends.At[string, int]) error { return errQuoting }
+	call := stockOn(onShelf.Strict()).Provide(s).Call
+
+	own := assert.Value(call(t.Context(), "k", postings(0, 1)))[0].Err
+	assert.Equal(t, own, errQuoting)
+
+	later := assert.Value(call(t.Context(), "k", postings(1, 2)))[0].Err
+	assert.ErrorIs(t, later, errQuoting)
+	wantRedacted(t, later.Error())
+}
+
+func TestLogToQuotesNoValues(t *testing.T) {
+	t.Parallel()
+	for _, err := range []error{errQuoting, fmt.Errorf("%w: %w", projected.ErrParked, errQuoting)} {
+		wantRedacted(t, logOfVisit(err))
+	}
+}
+
+// cleanedError is like an error of package postgres, which keeps more messages than Redact does.
+type cleanedError struct{ error }
+
+func (cleanedError) Redacted() {}
+
+func TestLogToKeepsWhatADeveloperMustFix(t *testing.T) {
+	t.Parallel()
+	for _, err := range []error{
+		errors.New("pq: SSL is not enabled on the server"),
+		cleanedError{errors.New("ERROR: function total(text) does not exist (SQLSTATE 42883)")},
+	} {
+		assert.Contains(t, logOfVisit(fmt.Errorf("put: %w", err)), err.Error())
+	}
+}
+
+// logOfVisit returns what a sweeper logs of a visit that has failed with err.
+func logOfVisit(err error) string {
+	var log bytes.Buffer
+	sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
+	sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+
+	sweeper.OnVisit("k", nil, err)
+	return log.String()
+}
+
+func TestTheLogOfALateProjectionQuotesNoValues(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		slow := projected.Tail("shelf", func(*shelf, context.Context, string, []backends.At[string, int]) []error {
+			time.Sleep(3 * time.Second)
+			return []error{errQuoting}
+		})
+
+		var log bytes.Buffer
+		config := ferry.Config{StallAfter: time.Second, Observer: ferry.LogObserver(slog.New(slog.NewTextHandler(&log, nil)))}
+		lanes := ferry.PerKey(config, func(posting) string { return "k" }, stockOn(slow).Provide(newShelf(t)).Call)
+
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		assert.ErrorIs(t, assert.Value(lanes.Submit(ctx, postings(0, 1)[0])).Err, projected.ErrStillProjecting)
+
+		pass(time.Minute)
+		assert.NoError(t, lanes.Close(t.Context()))
+		wantRedacted(t, log.String())
+	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// A view made by Tail or InTx skips an entry whose row fails permanently, so that the entry does not block
+// A view made by Tail or Skipping skips an entry whose row fails permanently, so that the entry does not block
 // its key. The store keeps the skipped entries with the checkpoint, and sweepers retry them.
 
 // maxSkipped is the most entries of one log that a view skips. A view that rejects more is itself at fault,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/redact"
 	"github.com/goferry/goferry/internal/pipeline/sweeplog"
 )
 
@@ -19,8 +20,8 @@ import (
 // same entries stay pending for a minute, there is also the warning "the rows of a key keep failing".
 // It is repeated every ten minutes, and at most 20 keys are named in a minute.
 //
-// Of the entries that are left, it logs the number and up to three distinct causes, after [Redact].
-// Neither records nor inputs are logged. LogTo panics if log is nil.
+// Of the entries that are left, it logs the number and up to three distinct causes. Those and the
+// errors of visits pass through [Redact]. Neither records nor inputs are logged. LogTo panics if log is nil.
 func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
 	if log == nil {
 		panic("projected: Sweeper.LogTo: log is nil")
@@ -47,12 +48,12 @@ func (l *sweepLogger[K, ID]) onVisit(key K, pending Projection[ID], err error) {
 	case failure.IsConflict(err):
 		l.log.Debug("another write came before the sweep", "key", key)
 	case errors.Is(err, ErrParked):
-		l.log.Warn("parked a key", "key", key, "error", err)
+		l.log.Warn("parked a key", "key", key, "error", redact.Error(err))
 	case errors.Is(err, ErrBehind):
 		l.log.Debug("the view has come further", "key", key)
 	case err != nil:
 		if l.quota.Take() {
-			l.log.Warn("sweeping failed", "key", key, "error", err)
+			l.log.Warn("sweeping failed", "key", key, "error", redact.Error(err))
 		}
 	case len(pending) > 0:
 		if l.quota.Take() {

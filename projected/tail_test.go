@@ -113,7 +113,7 @@ func healthy(backends.At[string, int]) error { return nil }
 var (
 	onShelf = projected.Tail("shelf", (*shelf).put)
 	stock   = stockOn(onShelf)
-	inTx    = stockOn(projected.InTx("shelf", (*shelf).show))
+	inTx    = stockOn(projected.InTx("shelf", (*shelf).show).Skipping())
 )
 
 func stockOn(view projected.LogView[*shelf, string, string, txLog]) projected.ProjectedWrite[*shelf, *backends.Error, string, posting, string, txLog, int] {

@@ -22,6 +22,7 @@ func TestWiringMistakesPanic(t *testing.T) {
 		`two views are named "shelf"`: func() { projected.Views(onShelf, onShelf) },
 		`two views are named "other"`: func() { projected.Views(projected.Views(onShelf, other), other) },
 		`not made by Tail or InTx`:    func() { projected.Views(onShelf).Strict() },
+		`Skipping: the view`:          func() { projected.Views(onShelf).Skipping() },
 	} {
 		assert.Panics(t, want, build)
 	}

@@ -36,7 +36,7 @@ func (s *shownLogs) batched(more func(b *postgres.Batch, key string)) pipeline {
 	return s.pipelineOf(projected.InTx("kit", func(s *shownLogs, ctx context.Context, b *postgres.Batch, key string, rows entries) error {
 		defer more(b, key)
 		return s.queue(ctx, b, key, rows)
-	}))
+	}).Skipping())
 }
 
 // concurrently calls f for the numbers below n, and returns the results.

@@ -28,7 +28,7 @@ func (s *shownLogs) bothViews(sql string, args func(id string) []any) map[string
 				b.Queue(s.db.In(sql), args(row.ID)...)
 			}
 			return nil
-		})),
+		}).Skipping()),
 	}
 }
 

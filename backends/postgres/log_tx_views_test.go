@@ -27,9 +27,9 @@ type (
 	pipeline = projected.Provided[*backends.Error, string, string, string, int]
 )
 
-// pipeline returns one whose inputs are their own IDs and entries, and which does not retry.
+// pipeline returns one whose inputs are their own IDs and entries, and which does not retry. It skips what view rejects.
 func (s *shownLogs) pipeline(view viewFunc) pipeline {
-	return s.pipelineOf(projected.InTx("kit", view))
+	return s.pipelineOf(projected.InTx("kit", view).Skipping())
 }
 
 func (s *shownLogs) pipelineOf(view shownView) pipeline {

@@ -69,7 +69,7 @@ type provided = projected.Provided[*backends.Error, string, Entry, string, int]
 // InTx checks laws ExactlyOnceInTx and RecordedSkips. It has views that are written in the transactions
 // of a store, in a table that would show every row that is written twice.
 func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
-	view := projected.InTx("rows", (*till[Tx]).show)
+	view := projected.InTx("rows", (*till[Tx]).show).Skipping()
 	write := projected.OnLogs(Entry.Ident,
 		func(sum int, e Entry, _ int64) (int, Entry, int, bool) { return sum + e.N, e, sum + e.N, true },
 		func(backends.At[string, Entry]) int { return -1 },

@@ -29,7 +29,7 @@ func slowTx[Tx any](t *testing.T, s *till[Tx], _ provided) {
 }
 
 func strictTx[Tx any](t *testing.T, s *till[Tx], _ provided) {
-	holdsBack(t, s, pipeline(s, checkedTx[Tx](rejectTwo).Strict()))
+	holdsBack(t, s, pipeline(s, checkedTx[Tx](rejectTwo)))
 	s.wantRows(t, "strict", 0, 1, 3, 4, 5)
 }
 
