@@ -44,7 +44,7 @@ func TestInTxWritesNoEntryAheadOfAFailedOne(t *testing.T) {
 		assert.Contains(t, markOf(t, s, s).Stall, errRow.Error())
 
 		s.fail = healthy
-		assert.Value(stockOn(view).Provide(s).Resume(t.Context(), "k"))
+		assert.NoError(t, assert.Err(stockOn(view).Provide(s).Resume(t.Context(), "k")))
 		assert.EqualSlices(t, written, []int{0, 1})
 		assert.Equal(t, markOf(t, s, s).Behind, false)
 	})
@@ -79,7 +79,7 @@ func TestInTxStillRetriesWhatWasSkippedBefore(t *testing.T) {
 
 		s.fail = healthy
 		time.Sleep(time.Minute)
-		assert.Value(stockOn(strictByDefault).Provide(s).Resume(t.Context(), "k"))
+		assert.NoError(t, assert.Err(stockOn(strictByDefault).Provide(s).Resume(t.Context(), "k")))
 		assert.Equal(t, maps.Equal(s.rows, map[int64]int{0: 1, 1: 1}), true)
 		assert.Equal(t, markOf(t, s, s).Behind, false)
 	})
