@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/sim/internal/kit"
@@ -21,6 +22,7 @@ type tableChecks[Row any] struct {
 	row        func(id string) Row
 	maxRequest int
 	finds      bool // The table implements Find.
+	onOneWrite func()
 }
 
 // requestSize returns the size of the largest Insert and Find of a pipeline, which the default of MaxRows bounds too.
@@ -52,7 +54,13 @@ func (c tableChecks[Row]) checkRecords(ctx context.Context, table outbox.Table[R
 	commit, watched := c.write.Fold, &lastToken[Row]{Table: table}
 	var absent outbox.Record[[]string, Row]
 	next, _, _ := commit.Step(absent, id)
-	if _, err := commit.Write(watched, ctx, key, absent, next); err != nil {
+	_, err := commit.Write(watched, ctx, key, absent, next)
+	if errors.Is(err, hint.ErrWrapped) { // No pipeline commits through its Swap, so there is nothing to watch.
+		c.onOneWrite()
+		_, err = commit.Write(table, ctx, key, absent, next)
+		return err
+	}
+	if err != nil {
 		return fmt.Errorf("Table.Swap did not create a record: %w", err)
 	}
 

@@ -45,11 +45,16 @@ type Checks[Row any] struct {
 	Input     func(key string, n int) string
 	View      func(table outbox.Table[Row], ctx context.Context, key string) ([]string, error)
 	RefuseRow func(table outbox.Table[Row], key, id string) (allow func())
+
+	// OnOneWrite is called if the table commits no input before its row, whatever Config says, as postgres.OpenTable does.
+	OnOneWrite func()
 }
 
 // Run returns the first fault of the table as an error, or else the checks that it could not try.
 func (c Checks[Row]) Run(ctx context.Context) ([]kit.Gap, error) {
-	checks := tableChecks[Row]{write: c.Write, row: c.Row, maxRequest: requestSize(c.Config), finds: c.Config.Window == 0}
+	checks := tableChecks[Row]{
+		write: c.Write, row: c.Row, maxRequest: requestSize(c.Config), finds: c.Config.Window == 0, onOneWrite: c.OnOneWrite,
+	}
 
 	key, other := c.NewKey(), c.NewKey()
 	if err := checks.run(ctx, c.Table, key, other, c.Input); err != nil {

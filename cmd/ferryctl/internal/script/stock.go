@@ -38,16 +38,20 @@ func runStock(ctx context.Context, earlier *stores.Store, address string) error 
 	}
 	defer db.Close()
 
+	// No new row of the table can wait, so it inherits this one.
+	bundled := refusingMovements{outbox.OnEngine[movement](earlier.Kind("stock"))}
+	if err := bookMovement(ctx, bundled, "waiting"); err != nil {
+		return err
+	}
+
 	engine, err := postgres.OpenTable[movement](ctx, db, "stock", postgres.Table{Name: name, Key: "sku", ID: "id"})
 	if err != nil {
 		return err
 	}
 
-	table := outbox.OnEngine[movement](engine)
 	return errors.Join(
-		bookMovement(ctx, table, "acme"),
-		bookMovement(ctx, refusingMovements{table}, "waiting"),
-		bookMovement(ctx, refusingMovements{outbox.OnEngine[movement](earlier.Kind("stock"))}, "stray"),
+		bookMovement(ctx, outbox.OnEngine[movement](engine), "acme"),
+		bookMovement(ctx, bundled, "stray"),
 	)
 }
 
