@@ -112,7 +112,8 @@ func checkThenChange(s shop, o order) (shop, slip, error) {
 	return changeThenCheck(s, o)
 }
 
-// moveOrCount has rows that show nothing, and inputs that overwrite a trace: an N of 0 sets the stock.
+// moveOrCount has rows that show nothing, and inputs that overwrite a trace: an N of 0 sets the stock. Without a map, its
+// first rejection leaves no trace, which is an exception in the package comment. So the property test loads one.
 func moveOrCount(s shop, o order) (shop, slip, error) {
 	if s.Stock == nil {
 		s.Stock = map[string]int{}
@@ -181,7 +182,7 @@ func TestABatchIsSingleInputs(t *testing.T) {
 	for name, write := range map[string]outbox.Pipeline[shop, order, slip]{
 		"a change, then a check": shopOf(changeThenCheck, outbox.Config{}),
 		"a check, then a change": shopOf(checkThenChange, outbox.Config{}),
-		"overwritten traces":     shopOf(moveOrCount, outbox.Config{}),
+		"overwritten traces":     outbox.StartFrom(shopOf(moveOrCount, outbox.Config{}), load),
 		"a window":               shopOf(changeThenCheck, outbox.Config{Window: 100}),
 		"a loaded state":         outbox.StartFrom(shopOf(changeThenCheck, outbox.Config{}), load),
 	} {
