@@ -14,10 +14,14 @@ func Input[T any](input T) T {
 		return input
 	}
 
-	c := copier{forInput: true}
 	copied := new(input)
-	c.detachTarget(copied)
+	detachInput(copied)
 	return *copied
+}
+
+func detachInput(pointer any) {
+	c := copier{forInput: true}
+	c.detachTarget(pointer)
 }
 
 // detachForInput handles what is special in [Input], and reports whether v is done.

@@ -6,12 +6,18 @@ import (
 )
 
 // Memory is the kinds of mutable memory that the values of one type can refer to. Values of other types can share only
-// those kinds with them. It is safe for concurrent use.
+// those kinds with them. Make one with [MemoryOf]. It is safe for concurrent use.
 type Memory struct {
 	targets  map[target]bool
-	overlaps sync.Map // of bool, by reflect.Type
+	overlaps cache // of bool, by reflect.Type
 
 	unbounded bool
+}
+
+// cache is a *sync.Map. With that type in a field, every package that opens an outbox would compile its generic code.
+type cache interface {
+	Load(key any) (value any, ok bool)
+	Store(key, value any)
 }
 
 // target is a kind of memory: a map, or a variable that a pointer or a slice can refer to. A variable has no key.
@@ -28,7 +34,7 @@ func targetOf(t reflect.Type) target {
 // MemoryOf returns the memory of t, whose values are stored as JSON. An interface counts with the types that decoding puts
 // there.
 func MemoryOf(t reflect.Type) *Memory {
-	m := &Memory{targets: map[target]bool{}}
+	m := &Memory{targets: map[target]bool{}, overlaps: new(sync.Map)}
 	m.add(t, map[target]bool{})
 	return m
 }
