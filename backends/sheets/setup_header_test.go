@@ -157,8 +157,8 @@ func TestRunNamesADamagedHeaderAndRecovers(t *testing.T) {
 					w.editUsers(header.damage)
 					w.wantVisibleHeader(w.process(withPolicy(tt.policy)).Initialize(w.Context()))
 
+					w.applied(q, people("meanwhile")...) // Before Run, which could apply it first.
 					stop := w.keepRunning(q)
-					w.applied(q, people("meanwhile")...)
 					time.Sleep(3 * time.Minute)
 					assert.Equal(w, w.showsUser("meanwhile"), false)
 
