@@ -30,6 +30,9 @@ func (c contents[ID, O]) MarshalText() ([]byte, error) {
 	return []byte(escapeForXML.Replace(string(text))), nil
 }
 
+// IsZero reports whether the window is empty. Without it, YAML's omitempty would omit every Recent.
+func (c contents[ID, O]) IsZero() bool { return c.count == 0 }
+
 // UnmarshalText decodes the output of MarshalText. It implements [encoding.TextUnmarshaler].
 func (c *contents[ID, O]) UnmarshalText(text []byte) error {
 	r := Recent[ID, O]{*c}

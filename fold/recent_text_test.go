@@ -57,6 +57,13 @@ func TestRecentSurvivesOtherEncoders(t *testing.T) {
 	}
 }
 
+// YAML's omitempty asks the exported fields of a struct whether they are zero.
+func TestOnlyAnEmptyRecentMayBeOmitted(t *testing.T) {
+	t.Parallel()
+	assert.Equal(t, visits{}.Contents.IsZero(), true)
+	assert.Equal(t, visits{}.Add("a", 0, 10).Contents.IsZero(), false)
+}
+
 func TestRecentRefusesToEncodeAnIDThatWouldChange(t *testing.T) {
 	t.Parallel()
 	for name, storeAndRead := range encoders {

@@ -67,10 +67,11 @@ func (b *batch[S, I, Row]) step(record *Record[S, Row], i int) (rejected bool) {
 }
 
 // stepTogether applies all inputs to one state, which is right unless a rejection leaves a trace in it, or the step changes
-// an input's memory. It returns false if it finds either.
+// the memory of an input or of an earlier rejection. It returns false if it finds any of those.
 func (b *batch[S, I, Row]) stepTogether() (next Record[S, Row], ok bool) {
 	next = b.read
 	var clean shadow[S, Row]
+	var quoted []deepcopy.Backup // what the rejections refer to
 	rejections := 0
 
 	for i := range b.Inputs {
@@ -82,6 +83,10 @@ func (b *batch[S, I, Row]) stepTogether() (next Record[S, Row], ok bool) {
 			continue
 		}
 
+		if backup, found := b.p.memory.BackupError(b.Outs[i].Rejection); found {
+			quoted = append(quoted, backup)
+		}
+
 		// The last comparison alone would miss a trace that has misled a rejection, and that an accepted input has overwritten.
 		rejections++
 		if rejections == 1 && !b.agrees(&clean, next, i+1) {
@@ -89,6 +94,9 @@ func (b *batch[S, I, Row]) stepTogether() (next Record[S, Row], ok bool) {
 		}
 	}
 
+	if slices.ContainsFunc(quoted, func(backup deepcopy.Backup) bool { return backup.Changed() }) {
+		return next, false
+	}
 	if rejections > 1 {
 		return next, b.agrees(&clean, next, len(b.Inputs))
 	}

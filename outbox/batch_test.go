@@ -216,6 +216,40 @@ func TestABatchIsSingleInputs_AnOverwrittenTraceMisleadsNoRejection(t *testing.T
 	assert.Equal(t, state.Stock["bolt"], 3)
 }
 
+// shortage is a rejection that refers to the state.
+type shortage struct{ have *big.Int }
+
+func (s shortage) Error() string { return "there are only " + s.have.String() }
+
+func TestABatchIsSingleInputs_ARejectionShowsNoLaterInput(t *testing.T) {
+	t.Parallel()
+	wrappers := map[string]func(error) error{
+		"plain":   func(err error) error { return err },
+		"wrapped": func(err error) error { return fmt.Errorf("shop: %w", errors.Join(fmt.Errorf("order: %w", err))) },
+	}
+
+	for name, wrap := range wrappers {
+		t.Run(name, func(t *testing.T) {
+			step := func(s shop, o order) (shop, slip, error) {
+				if s.Sum == nil {
+					s.Sum = new(big.Int)
+				}
+				if s.Sum.Int64()+int64(o.N) < 0 {
+					return s, slip{}, wrap(shortage{s.Sum})
+				}
+				s.Sum.Add(s.Sum, big.NewInt(int64(o.N)))
+				return s, slip{}, nil
+			}
+			outcomes, state := callShop(t, shopOf(step, outbox.Config{}), outbox.InMemory[slip](),
+				bolts("a", 5), bolts("b", -10), bolts("c", 100), bolts("d", -1000), bolts("e", -100))
+
+			first, _ := errors.AsType[shortage](outcomes[1].Result.Rejection)
+			second, _ := errors.AsType[shortage](outcomes[3].Result.Rejection)
+			assert.Equal(t, fmt.Sprint(first.have, second.have, state.Sum), "5 105 5")
+		})
+	}
+}
+
 // conflictingOnce refuses the first write.
 type conflictingOnce struct {
 	outbox.Table[slip]

@@ -184,7 +184,7 @@ func TestStateViewStoresItsStallWithoutValues(t *testing.T) {
 		defer sweep(t, s.sweeper(projected.StateView("shelf", func(*shelf, context.Context, string, int, int64) error {
 			return fmt.Errorf("upsert: %w", dataException{})
 		})))()
-		s.wantAfter(t, 0, 0, "upsert: SQLSTATE 22P02")
+		s.wantAfter(t, 0, 0, "upsert: database error, see the server log (SQLSTATE 22P02)")
 	})
 }
 

@@ -50,7 +50,7 @@ func (k *Kit[R, E, K, I, ID, S, O]) WriteForever(env R) error {
 		key := k.Key(first + n)
 		inputs := make([]I, len(ns))
 		for i, n := range ns {
-			inputs[i] = k.Input(key, n)
+			inputs[i] = k.input(key, n)
 		}
 		outcomes, err := provided.Call(context.Background(), key, inputs)
 		return kit.AnswersOf(outcomes), err

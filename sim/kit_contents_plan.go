@@ -90,7 +90,7 @@ func (k *Kit[R, E, K, I, ID, S, O]) generatorFor(key K, record S, n int) (inputs
 		inputs = k.InputFor(key, record)
 	}
 	if inputs == nil {
-		inputs = rapid.Just(k.Input(key, n))
+		inputs = rapid.Just(k.input(key, n))
 	}
 	return inputs, nil
 }

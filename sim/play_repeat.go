@@ -76,7 +76,7 @@ func (k *Kit[R, E, K, I, ID, S, O]) setup(cast kit.Cast) string {
 	var inputs []I
 	for _, calls := range cast.Writers {
 		for _, n := range slices.Concat(calls...) {
-			inputs = append(inputs, k.Input(key, n))
+			inputs = append(inputs, k.input(key, n))
 		}
 	}
 	return snapshot.Text(cast) + snapshot.Text(inputs)

@@ -42,7 +42,7 @@ func ringOf(size int) func([]string, Order) ([]string, Slip, error) {
 // blindOrders has refunds that name no receipt.
 func blindOrders() *rapid.Generator[Order] {
 	return rapid.Custom(func(t *rapid.T) Order {
-		return Order{ID: rapid.String().Draw(t, "id"), Kind: rapid.SampledFrom([]string{"sale", "refund"}).Draw(t, "kind"), Cents: 1}
+		return Order{ID: "o" + rapid.String().Draw(t, "id"), Kind: rapid.SampledFrom([]string{"sale", "refund"}).Draw(t, "kind"), Cents: 1}
 	})
 }
 

@@ -3,6 +3,7 @@ package postgres_test
 import (
 	_ "embed"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,12 +50,13 @@ func TestRowsViewHasTheRowsOfAnOutboxInOrder(t *testing.T) {
 	number := func(n int, _ string) (int, int, error) { return n + 1, n + 1, nil }
 	write := outbox.New(func(id string) string { return id }, number, outbox.Config{})
 	names := []string{"z", "", `'"\u0000%`, "é😀\n", "NULL"}
+	ids := slices.DeleteFunc(slices.Clone(names), func(id string) bool { return id == "" }) // An outbox refuses it.
 
 	var want []string
 	for _, key := range names {
-		assert.Value(write.Provide(outbox.OnEngine[int](db.Kind("numbers"))).Call(t.Context(), key, names))
+		assert.Value(write.Provide(outbox.OnEngine[int](db.Kind("numbers"))).Call(t.Context(), key, ids))
 
-		for i, id := range names {
+		for i, id := range ids {
 			want = append(want, fmt.Sprintf("numbers,%s,%s,%d", key, id, i+1))
 		}
 	}

@@ -28,10 +28,20 @@ func (m *Memory) Backup(inputs reflect.Value) Backup {
 	return b
 }
 
+// BackupError saves the memory of m's kinds that err, or an error that it wraps, refers to.
+func (m *Memory) BackupError(err error) (_ Backup, found bool) {
+	if !m.Overlaps(reflect.TypeOf(err)) {
+		return Backup{}, false
+	}
+
+	b := m.Backup(reflect.ValueOf([]error{err}))
+	return b, len(b.parts) > 0
+}
+
 // place is where in an input a value lies.
 type place struct {
 	depth int  // the references on the way
-	whole bool // The value is the input itself.
+	whole bool // The value is the input itself, or an error.
 
 	// private says that unexported fields count. They do not behind a pointer that may be a client or a logger.
 	private bool
@@ -55,6 +65,7 @@ func (b *Backup) save(v reflect.Value, at place) {
 	case reflect.Array:
 		b.saveElements(v, at)
 	case reflect.Interface:
+		at.whole = at.whole || v.Type() == reflect.TypeFor[error]()
 		if !v.IsNil() && b.memory.Overlaps(v.Elem().Type()) {
 			b.save(variableOf(v.Elem()), at)
 		}

@@ -60,10 +60,13 @@ func redactPostgresError(message string) string {
 		return message
 	}
 	if code := postgresError.FindStringSubmatch(message)[1]; code != "" {
-		return "database error, see the server log (SQLSTATE " + code + ")"
+		return omitted(code)
 	}
 	return "database error, see the server log"
 }
+
+// omitted takes the place of a message with this SQLSTATE code.
+func omitted(code string) string { return "database error, see the server log (SQLSTATE " + code + ")" }
 
 // sqlError is an error of an SQL driver.
 type sqlError interface {
@@ -79,7 +82,7 @@ func Message(err error) string {
 	// after it are replaced by the SQLSTATE code.
 	if sqlErr, ok := errors.AsType[sqlError](err); ok && !harmlessError.MatchString(sqlErr.Error()) {
 		if before, _, found := strings.Cut(text, sqlErr.Error()); found {
-			text = before + "SQLSTATE " + sqlErr.SQLState()
+			text = before + omitted(sqlErr.SQLState())
 		}
 	}
 
