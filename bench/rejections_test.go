@@ -13,36 +13,36 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
-// sale is an input of BenchmarkRejections.
-type sale struct {
+// purchase is an input of BenchmarkRejections.
+type purchase struct {
 	ID, Item string
 	Valid    bool
 }
 
-var errInvalidSale = errors.New("the sale is invalid")
+var errInvalidPurchase = errors.New("the purchase is invalid")
 
 // BenchmarkRejections reports what an input costs an outbox in memory, in batches of 256. The ratio compares that with a fold
 // of the same functions, which applies each input once and undoes nothing. The two take turns.
 func BenchmarkRejections(b *testing.B) {
-	count := func(sold int, s sale) (int, int, error) {
-		if !s.Valid {
-			return sold, 0, errInvalidSale
+	count := func(sold int, p purchase) (int, int, error) {
+		if !p.Valid {
+			return sold, 0, errInvalidPurchase
 		}
 		return sold + 1, sold, nil
 	}
-	checkFirst := func(sold map[string]int, s sale) (map[string]int, int, error) {
-		if !s.Valid {
-			return sold, 0, errInvalidSale
+	checkFirst := func(sold map[string]int, p purchase) (map[string]int, int, error) {
+		if !p.Valid {
+			return sold, 0, errInvalidPurchase
 		}
-		sold[s.Item]++
-		return sold, sold[s.Item], nil
+		sold[p.Item]++
+		return sold, sold[p.Item], nil
 	}
-	changeFirst := func(sold map[string]int, s sale) (map[string]int, int, error) {
-		sold[s.Item]++
-		if !s.Valid {
-			return sold, 0, errInvalidSale
+	changeFirst := func(sold map[string]int, p purchase) (map[string]int, int, error) {
+		sold[p.Item]++
+		if !p.Valid {
+			return sold, 0, errInvalidPurchase
 		}
-		return sold, sold[s.Item], nil
+		return sold, sold[p.Item], nil
 	}
 
 	for _, rejected := range []int{0, 1, 25, 256} {
@@ -63,14 +63,14 @@ func BenchmarkRejections(b *testing.B) {
 	}
 }
 
-func compareWithPlainFold[S any](b *testing.B, start S, step func(S, sale) (S, int, error), rejected int) {
-	write := outbox.New(func(s sale) string { return s.ID }, step, outbox.Config{})
+func compareWithPlainFold[S any](b *testing.B, start S, step func(S, purchase) (S, int, error), rejected int) {
+	write := outbox.New(func(p purchase) string { return p.ID }, step, outbox.Config{})
 	plain := write
 	plain.Fold = fold.New[error](write.Fold.ID, write.Fold.Read, write.Fold.Step, write.Fold.Write, write.Fold.Retry).For(write.Fold.ReadFor)
 
-	batch := make([]sale, 256)
+	batch := make([]purchase, 256)
 	for i := range batch {
-		batch[i] = sale{ID: strconv.Itoa(i), Item: "item-" + strconv.Itoa(i%20), Valid: true}
+		batch[i] = purchase{ID: strconv.Itoa(i), Item: "item-" + strconv.Itoa(i%20), Valid: true}
 	}
 	for i := range rejected {
 		batch[(2*i+1)*len(batch)/(2*rejected)].Valid = false
@@ -96,7 +96,7 @@ func compareWithPlainFold[S any](b *testing.B, start S, step func(S, sale) (S, i
 }
 
 // timeOneBatch stores start in a new table, and measures one call.
-func timeOneBatch[S any](b *testing.B, write outbox.Pipeline[S, sale, int], start S, batch []sale) (took time.Duration, allocations uint64) {
+func timeOneBatch[S any](b *testing.B, write outbox.Pipeline[S, purchase, int], start S, batch []purchase) (took time.Duration, allocations uint64) {
 	table := outbox.InMemory[int]()
 	var read outbox.Record[S, int]
 	_, err := write.Fold.Write(table, b.Context(), "shop", read, outbox.Record[S, int]{State: start})
