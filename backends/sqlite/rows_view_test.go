@@ -36,10 +36,10 @@ func TestRowsViewHasTheRowsOfAnOutboxInOrder(t *testing.T) {
 
 	number := func(n int, _ string) (int, int, error) { return n + 1, n + 1, nil }
 	write := outbox.New(func(id string) string { return id }, number, outbox.Config{})
-	ids := []string{"z", "", `'"\u0000%`, "é😀\n", "a\x00b", "007"}
+	ids := []string{"z", `'"\u0000%`, "é😀\n", "a\x00b", "007"}
 
 	var want []string
-	for _, key := range append([]string{"\xff"}, ids...) {
+	for _, key := range append([]string{"\xff", ""}, ids...) {
 		assert.Value(write.Provide(outbox.OnEngine[int](db.Kind("numbers"))).Call(t.Context(), key, ids))
 
 		for i, id := range ids {
