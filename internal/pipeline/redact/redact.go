@@ -9,16 +9,27 @@ import "errors"
 // Error returns err with the text of [Message]. It keeps the class and the causes of err, and returns err itself if there
 // is nothing to remove.
 func Error(err error) error {
-	if !Needed(err) {
+	text, needed := shortened(err)
+	if !needed {
 		return err
 	}
-	return &redactedError{text: Message(err), err: err}
+	return &redactedError{text: text, err: err}
 }
 
 // Needed reports whether the text of err, which may be nil, has something to remove.
 func Needed(err error) bool {
-	_, done := errors.AsType[redactedByStore](err)
-	return err != nil && !done && Message(err) != oneLine(err.Error())
+	_, needed := shortened(err)
+	return needed
+}
+
+// shortened returns the [Message] of err, and whether that has removed something which its store has not.
+func shortened(err error) (text string, needed bool) {
+	if _, done := errors.AsType[redactedByStore](err); done || err == nil {
+		return "", false
+	}
+
+	text = Message(err)
+	return text, text != oneLine(err.Error())
 }
 
 // redactedByStore is an error that a store has freed of values. The store knows its driver, so it keeps more of the text.
