@@ -82,13 +82,15 @@ var sampleAmounts = []sampleAmount{
 // isDecimal reports whether the type reads and writes plain numbers. The first sample that it reads in any form decides.
 //
 // One that also reads the text of money may merely hold any text, as a sql.NullString does, and a German "1.250" in it is
-// not 1.25. Such a type counts only if it parses the number, which shows when it drops a leading zero.
+// not 1.25. Such a type counts only if it parses the number, which shows when it drops a leading zero. It must also keep the
+// number without that zero, which it may have skipped as a currency symbol.
 func (p amountProbe) isDecimal() bool {
 	for _, sample := range sampleAmounts {
 		if p.readsAsMoney(sample) {
 			padded := "-0" + sample.plain
 			written, ok := p.rewrite(padded)
-			return ok && written != padded && isNumber(written, -sample.number)
+			unpadded, _ := p.rewrite(sample.plain)
+			return ok && written != padded && isNumber(written, -sample.number) && isNumber(unpadded, sample.number)
 		}
 
 		if written, ok := p.rewrite(sample.plain); ok {

@@ -21,6 +21,7 @@ type (
 	fromBytes     float64   // Its Scan takes only bytes, and its Value has a pointer receiver.
 	lenient       float64   // It also reads "$1,234.56".
 	afterSymbol   float64   // It skips the first character, which it takes for a currency symbol.
+	afterSign     float64   // It skips the symbol after a sign too.
 	withComma     float64   // It reads any number, and writes a German one.
 	checkedDigits string    // It keeps the text of a number.
 	checkedEuros  string    // It keeps a text with digits, separators and a euro sign.
@@ -60,6 +61,16 @@ func (l *lenient) Scan(src any) error          { return parseInto((*float64)(l),
 
 func (a afterSymbol) Value() (driver.Value, error) { return fmt.Sprint(a), nil }
 func (a *afterSymbol) Scan(src any) error          { return (*lenient)(a).Scan(src.(string)[1:]) }
+
+func (a afterSign) Value() (driver.Value, error) { return fmt.Sprint(a), nil }
+func (a *afterSign) Scan(src any) error {
+	text, negative := strings.CutPrefix(src.(string), "-")
+	err := (*afterSymbol)(a).Scan(text)
+	if negative {
+		*a = -*a
+	}
+	return err
+}
 
 func (w withComma) Value() (driver.Value, error) {
 	return strings.ReplaceAll(fmt.Sprint(w), ".", ","), nil
@@ -137,6 +148,7 @@ func TestOnlyDecimalsAreCastViaNumeric(t *testing.T) {
 		{money, sql.Null[string]{}, false},
 		{money, pgtype.Text{}, false},
 		{money, afterSymbol(0), false},
+		{money, afterSign(0), false},
 		{money, withComma(0), false},
 		{money, checkedEuros(""), false},
 		{money, stripped(""), false},
