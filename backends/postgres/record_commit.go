@@ -228,7 +228,11 @@ func (t *rowTable) put(ctx context.Context, lockTimeout time.Duration, batch []*
 	return runBatch(ctx, t.db, batch, func(ctx context.Context, ops []*putOp, errs []error) error {
 		var kinds, keys, ids []string
 		var bodies [][]byte
+		sql := t.sql.putSingles
 		for _, op := range ops {
+			if len(op.rows) > 1 {
+				sql = t.sql.put
+			}
 			for _, r := range op.rows {
 				kinds = append(kinds, op.kind)
 				keys = append(keys, op.key)
@@ -238,6 +242,6 @@ func (t *rowTable) put(ctx context.Context, lockTimeout time.Duration, batch []*
 		}
 
 		clear(errs) // A put cannot conflict: it also succeeds for rows that the view already has.
-		return t.access.transactOnce(ctx, lockTimeout, statement{sql: t.sql.put, args: []any{kinds, keys, ids, bodies}})
+		return t.access.transactOnce(ctx, lockTimeout, statement{sql: sql, args: []any{kinds, keys, ids, bodies}})
 	})
 }

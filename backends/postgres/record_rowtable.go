@@ -53,7 +53,7 @@ func (t *rowTable) close() {
 
 // rowTableQueries has the statements that depend on where the rows are. They follow the rules of [queries].
 type rowTableQueries struct {
-	settle, settleOne, put, remove, readWithRows string
+	settle, settleOne, put, putSingles, remove, readWithRows string
 
 	through throughQueries
 }
@@ -92,6 +92,8 @@ SELECT 1::bigint FROM settled`),
 		// Arguments: kinds, keys, ids, bodies. Of several rows with one ID the first is inserted, so
 		// puts that overlap keep the order of their rows.
 		put: r.Replace("\nINSERT_UNFENCED"),
+		// The same, if no operation has more than one row.
+		putSingles: r.Replace("\nINSERT_SINGLES"),
 
 		// Arguments: kind, key, fence. It deletes the record and its rows.
 		remove: r.Replace(`

@@ -12,8 +12,8 @@ import (
 // The inserts skip a row whose ID its key has already. They sort their rows, so that a statement locks all its records
 // before the first row, and two statements cannot deadlock.
 type rowClauses struct {
-	// These insert waiting rows, for settle, settleOne and put.
-	insertSettled, insertOfOneSettled, insertUnfenced string
+	// These insert waiting rows, for settle, settleOne, put and putSingles.
+	insertSettled, insertOfOneSettled, insertUnfenced, insertSingles string
 	// These insert the rows of the records in the query stored, for [throughQueries].
 	insertStored, insertOneStored string
 	// These do the same in the statements that probe for the IDs. They may fail instead of skipping a row, because each write
@@ -35,6 +35,7 @@ func (c rowClauses) placeholders(schema string) *strings.Replacer {
 		"INSERT_SETTLED", c.insertSettled,
 		"INSERT_OF_ONE_SETTLED", c.insertOfOneSettled,
 		"INSERT_UNFENCED", c.insertUnfenced,
+		"INSERT_SINGLES", c.insertSingles,
 		"INSERT_STORED", c.insertStored,
 		"INSERT_ONE_STORED", c.insertOneStored,
 		"INSERT_PROBED", c.insertProbed,
@@ -45,29 +46,48 @@ func (c rowClauses) placeholders(schema string) *strings.Replacer {
 		"DELETE_OF_GONE", c.deleteOfGone)
 }
 
+// keysLocked returns an SQL condition that calls the function lock for each kind and key in source, before its query yields a row.
+//
+// An insert of waiting rows draws all its numbers first. A put locks no record, so without these locks it could meanwhile
+// insert the first of the same rows with higher numbers. The locks come after the records, before the rows, and in one
+// order, so they cannot deadlock. The seed keeps them apart from [turnLock].
+func keysLocked(lock, source string) string {
+	return `(SELECT count(` + lock + `(hash)) > 0 FROM (
+		SELECT DISTINCT hashtextextended('SCHEMA' || kind || '/' || key, 1) AS hash FROM ` + source + ` ORDER BY hash
+	) AS sorted)`
+}
+
 // bundledClauses returns the clauses for the table view_row.
 func bundledClauses(schema string) rowClauses {
 	r := placeholdersOf(schema)
+	unfenced := func(lock string) string {
+		return r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
+SELECT kind, key, id, seq, body FROM (
+	SELECT kind, key, id, body, nextval('SCHEMA.view_row_seq') AS seq
+	FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[]) AS row (kind, key, id, body)
+	WHERE ` + keysLocked(lock, "unnest($1::text[], $2::text[]) AS op (kind, key)") + `
+) AS row ORDER BY kind COLLATE "C", key COLLATE "C", id COLLATE "C", seq
+ON CONFLICT (kind, key, id) DO NOTHING`)
+	}
+
 	clauses := rowClauses{
 		insertSettled: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
 	SELECT kind, key, id, seq, body FROM settled JOIN (
 		SELECT n, id, body, nextval('SCHEMA.view_row_seq') AS seq
 		FROM unnest($6::bigint[], $7::text[], $8::bytea[]) AS row (n, id, body)
+		WHERE ` + keysLocked("pg_advisory_xact_lock", "settled WHERE n = ANY ($6::bigint[])") + `
 	) AS row USING (n) ORDER BY kind, key, id COLLATE "C"
 	ON CONFLICT (kind, key, id) DO NOTHING`),
 
 		insertOfOneSettled: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
 	SELECT kind, key, id, seq, body FROM settled, (
 		SELECT id, body, nextval('SCHEMA.view_row_seq') AS seq FROM unnest($6::text[], $7::bytea[]) AS row (id, body)
+		WHERE ` + keysLocked("pg_advisory_xact_lock", "settled WHERE cardinality($6::text[]) > 0") + `
 	) AS row ORDER BY id COLLATE "C"
 	ON CONFLICT (kind, key, id) DO NOTHING`),
 
-		insertUnfenced: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
-SELECT kind, key, id, seq, body FROM (
-	SELECT kind, key, id, body, nextval('SCHEMA.view_row_seq') AS seq
-	FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[]) AS row (kind, key, id, body)
-) AS row ORDER BY kind COLLATE "C", key COLLATE "C", id COLLATE "C", seq
-ON CONFLICT (kind, key, id) DO NOTHING`),
+		insertUnfenced: unfenced("pg_advisory_xact_lock"),
+		insertSingles:  unfenced("pg_advisory_xact_lock_shared"), // A single row can overtake, but cannot be overtaken.
 
 		insertStored: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
 	SELECT kind, key, id, seq, body FROM stored JOIN (
@@ -112,6 +132,7 @@ func userClauses(l *columns.Layout) rowClauses {
 		insertSettled:      l.InsertMissing(settled),
 		insertOfOneSettled: l.InsertMissing(ofOneSettled),
 		insertUnfenced:     l.InsertMissing(unfenced),
+		insertSingles:      l.InsertMissing(unfenced),
 
 		insertStored:    l.Insert(stored),
 		insertOneStored: l.Insert(oneStored),
