@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/failure"
@@ -107,5 +108,27 @@ func TestATableJudgesItsRows_ARuleInAFunctionRefusesTheInput(t *testing.T) {
 				t.Errorf("got %v, want a bad input", err)
 			}
 		})
+	}
+}
+
+func TestTableQuotesNoNameThatATriggerHasBuilt(t *testing.T) {
+	t.Parallel()
+	tests := map[string]string{ // Each body has a text that its error must keep.
+		"EXECUTE format('TABLE %I', NEW.note)":                               "42P01",
+		"PERFORM nextval(quote_ident(NEW.note))":                             "42P01",
+		"PERFORM nextval(quote_ident(NEW.note) || '.a.b')":                   "0A000",
+		"PERFORM query_to_xml(format('TABLE %I', NEW.note), 't', 't', '')":   "42P01",
+		"EXECUTE format('DO %L', format('BEGIN PERFORM %I; END', NEW.note))": "42703",
+		"INSERT INTO audit_trail VALUES (1)":                                 "audit_trail",
+	}
+
+	for body, kept := range tests {
+		s := newStockTable(t, plainMovements+onSecretNotes(body), nil)
+		_, err := s.submit(withoutRetries(sharedKeys), "k", secretMovement("a"))
+
+		assert.Contains(t, fmt.Sprint(err), kept)
+		if strings.Contains(fmt.Sprint(err), "SECRET") {
+			t.Errorf("%s: got %v, want no value", body, err)
+		}
 	}
 }
