@@ -212,14 +212,15 @@ func (t *rowTable) settle(ctx context.Context, lockTimeout time.Duration, batch 
 			args = []any{kinds[0], keys[0], fences[0], hasView[0], views[0], ids, bodies}
 		}
 
-		return t.access.transactOnce(ctx, lockTimeout, statement{sql, args, func(rows pgx.Rows) error {
+		write := statement{sql, args, func(rows pgx.Rows) error {
 			var n int64
 			if err := rows.Scan(&n); err != nil {
 				return err
 			}
 			errs[n-1] = nil
 			return nil
-		}})
+		}}
+		return t.access.transactOnce(ctx, lockTimeout, appendChecks([]statement{write}, t.checks, ops)...)
 	})
 }
 
@@ -242,6 +243,7 @@ func (t *rowTable) put(ctx context.Context, lockTimeout time.Duration, batch []*
 		}
 
 		clear(errs) // A put cannot conflict: it also succeeds for rows that the view already has.
-		return t.access.transactOnce(ctx, lockTimeout, statement{sql: sql, args: []any{kinds, keys, ids, bodies}})
+		write := statement{sql: sql, args: []any{kinds, keys, ids, bodies}}
+		return t.access.transactOnce(ctx, lockTimeout, appendChecks([]statement{write}, t.checks, ops)...)
 	})
 }

@@ -16,6 +16,7 @@ type rowTable struct {
 	db     *DB
 	sql    rowTableQueries
 	access rowAccess
+	checks rowChecks
 
 	recordReads *share.Group[*recordRead]
 	settles     *writeGroup[*settleOp]
@@ -32,8 +33,8 @@ type rowAccess interface {
 	submitThrough(ctx context.Context, op *throughOp) error
 	// beginRound makes the first round trip of a round, after which the transaction has a brief lock timeout.
 	beginRound(ctx context.Context, conn *pgx.Conn, serverState, lock, read statement) error
-	// commitRound makes the second.
-	commitRound(ctx context.Context, conn *pgx.Conn, writes []statement) error
+	// commitRound makes the second. checks follow the writes.
+	commitRound(ctx context.Context, conn *pgx.Conn, writes, checks []statement) error
 }
 
 // newRowTable starts the workers of its groups.

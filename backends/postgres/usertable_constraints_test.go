@@ -30,10 +30,17 @@ const movementGuards = `
 		ADD shouted text GENERATED ALWAYS AS (upper(note)) STORED CHECK (shouted <> 'SECRET G');
 
 	CREATE UNIQUE INDEX ON SCHEMA.late (lower(note)) WHERE note <> '';
-	INSERT INTO SCHEMA.movement VALUES ('~', 'other', 0, now(), 1, 'secret u');
 
 	CREATE FUNCTION SCHEMA.guard() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'no %', NEW.note; END $$;
 	CREATE TRIGGER guard AFTER INSERT ON SCHEMA.movement FOR EACH ROW WHEN (NEW.note = 'SECRET t') EXECUTE FUNCTION SCHEMA.guard();`
+
+// newGuardedTable returns a table with movementGuards, and with a row for its unique index to find.
+func newGuardedTable(t *testing.T) stockTable {
+	t.Helper()
+	s := newStockTable(t, movementsByTime+movementGuards, nil)
+	s.run("INSERT INTO SCHEMA.movement VALUES ('~', 'other', 0, now(), 1, 'secret u')")
+	return s
+}
 
 // badMovements returns a movement for each way in which a table with movementGuards rejects a row.
 func badMovements() []movement {
@@ -83,7 +90,7 @@ func (s stockTable) wantNumbered(rows int) {
 
 func TestATableJudgesItsRows_AConstraintRefusesTheInput(t *testing.T) {
 	t.Parallel()
-	s := newStockTable(t, movementsByTime+movementGuards, nil)
+	s := newGuardedTable(t)
 
 	for key, config := range judgingConfigs {
 		for i, bad := range badMovements() {
@@ -108,13 +115,13 @@ func TestATableJudgesItsRows_ABadInputFailsAlone(t *testing.T) {
 	t.Parallel()
 	for name, config := range judgingConfigs {
 		t.Run(name, func(t *testing.T) {
-			s := newStockTable(t, movementsByTime+movementGuards, nil)
+			s := newGuardedTable(t)
 			s.wantBadInputsToFailAlone(s.lanesByID(config))
 		})
 	}
 
 	t.Run("outbox.Open", func(t *testing.T) {
-		s := newStockTable(t, movementsByTime+movementGuards, nil)
+		s := newGuardedTable(t)
 		s.wantBadInputsToFailAlone(openOutbox(t, movementsWith(outbox.Config{}), s.store, keyOfMovement))
 	})
 }
@@ -219,7 +226,7 @@ func (e unwrappingEngine) Unwrap() any { return e.Engine }
 
 func TestTableLetsAnOperatorEndTheWaitOfARow(t *testing.T) {
 	t.Parallel()
-	s := newStockTable(t, movementsByTime+movementGuards, nil)
+	s := newGuardedTable(t)
 	earlier := movementsWith(withoutRetries(outbox.Config{})).Provide(s.inTwoWrites().store)
 
 	// A wrapper takes no new input, but can still insert the rows that wait.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/postgres/internal/columns"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
@@ -24,7 +25,8 @@ import (
 //     the tag also stops the processes that know nothing of the claim.
 
 type claim struct {
-	Table string `json:"table"`
+	Table   string `json:"table"`
+	Adopted bool   `json:"adopted,omitempty"` // See [engine.isAdopted].
 }
 
 // tableKinds has the claims that a DB has seen.
@@ -56,12 +58,14 @@ func maySelect(ctx context.Context, db Tx, table string, columns ...string) (all
 	return allowed, err
 }
 
-// tableOfClaim returns a name that is only for messages, so a damaged claim still counts.
-func tableOfClaim(body []byte) string {
-	var c claim
+// claimOf returns the zero value for a body that is absent or damaged.
+func claimOf(body []byte) (c claim) {
 	_ = json.Unmarshal(body, &c)
-	return cmp.Or(c.Table, "(unknown)")
+	return c
 }
+
+// tableOfClaim returns a name that is only for messages, so a damaged claim still counts.
+func tableOfClaim(body []byte) string { return cmp.Or(claimOf(body).Table, "(unknown)") }
 
 var _ hint.TableKind[durable.StoredRecord] = engine{}
 
@@ -92,29 +96,55 @@ func (e engine) checkBundled() error {
 	return &backends.Error{Class: backends.ErrRefused, Err: failure.New(text)}
 }
 
-// claimFor gives the kind to table. The claim comes last, so the next call finishes what an interrupted one has left.
-func (e engine) claimFor(ctx context.Context, table string) error {
+// claimFor gives the kind to the table of layout. shared is [Table].SharedKind.
+func (e engine) claimFor(ctx context.Context, layout *columns.Layout, shared bool) (claim, error) {
+	for {
+		next, err := e.tryClaim(ctx, layout, shared)
+		if failure.IsConflict(err) { // Another process has been faster, perhaps with another table.
+			continue
+		}
+
+		if err == nil {
+			e.tableKinds.tables.Store(e.kind, next.Table)
+		}
+		return next, err
+	}
+}
+
+// tryClaim stores the claim last, so the next call finishes what an interrupted one has left.
+func (e engine) tryClaim(ctx context.Context, layout *columns.Layout, shared bool) (claim, error) {
 	claims := engine{DB: e.DB}
 	stored, err := claims.readStored(ctx, e.kind)
-	if err == nil && stored.Fence == 0 {
-		err = e.takeOverRecords(ctx)
+	if err != nil {
+		return claim{}, err
+	}
+	previous, next := claimOf(stored.Body), claim{Table: layout.Name()}
+
+	switch {
+	case stored.Fence == 0:
+		err = e.prepareFirstClaim(ctx)
+	case !shared && previous.Table != "" && previous.Table != next.Table:
+		err = e.checkNoOtherTable(ctx, previous.Table, next.Table)
 	}
 	if err != nil {
+		return claim{}, err
+	}
+
+	next.Adopted, err = e.isAdopted(ctx, layout, previous, shared)
+	if err != nil {
+		return claim{}, fmt.Errorf("look for rows from before the outbox: %w", err)
+	}
+
+	if next != previous {
+		body, _ := json.Marshal(next)
+		_, err = claims.commitStored(ctx, e.kind, stored.Fence, durable.StoredRecord{Body: body})
+	}
+	return next, err
+}
+
+func (e engine) prepareFirstClaim(ctx context.Context) error {
+	if err := e.checkEncoding(ctx); err != nil {
 		return err
 	}
-
-	if previous := tableOfClaim(stored.Body); previous != table {
-		if stored.Fence != 0 {
-			e.warnIfOtherTable(ctx, previous, table)
-		}
-
-		body, _ := json.Marshal(claim{table})
-		_, err = claims.commitStored(ctx, e.kind, stored.Fence, durable.StoredRecord{Body: body})
-		if err != nil && !failure.IsConflict(err) { // Another process has been faster.
-			return err
-		}
-	}
-
-	e.tableKinds.tables.Store(e.kind, table)
-	return nil
+	return e.takeOverRecords(ctx)
 }

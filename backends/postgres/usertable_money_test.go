@@ -3,6 +3,7 @@ package postgres_test
 import (
 	"database/sql"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -114,9 +115,20 @@ func (m moneyStore) checkKeepsAmounts(t *testing.T, given, returned string) {
 	}
 }
 
+// checkRefuses takes a text whose decimal mark the server would skip.
+func (m moneyStore) checkRefuses(t *testing.T, text string) {
+	for _, row := range []moneyRow{{Text: text}, {NullText: sql.NullString{String: text, Valid: true}}, {Texts: []string{"1", text}}} {
+		_, err := submitValues(t.Context(), m.store, outbox.Config{}, "refused", row, "a")
+		assert.Equal(t, failure.IsBadInput(err), true)
+		assert.Contains(t, fmt.Sprint(err), "lc_monetary")
+	}
+}
+
 func TestTableKeepsMoney(t *testing.T) {
 	t.Parallel()
-	newMoneyStore(t, server, newSchema(t)).checkKeepsAmounts(t, "$1,250", "$1,250.00")
+	m := newMoneyStore(t, server, newSchema(t))
+	m.checkKeepsAmounts(t, "$1,250", "$1,250.00")
+	m.checkRefuses(t, "12,34")
 }
 
 // It is not parallel, because it sets the environment for its server.
@@ -130,7 +142,9 @@ func TestTableKeepsMoneyInGerman(t *testing.T) {
 	assert.Must(t, err)
 	t.Cleanup(func() { assert.NoError(t, german.Close()) })
 
-	newMoneyStore(t, german, postgres.Config{}).checkKeepsAmounts(t, "1.250", "1.250,00 €")
+	m := newMoneyStore(t, german, postgres.Config{})
+	m.checkKeepsAmounts(t, "1.250", "1.250,00 €")
+	m.checkRefuses(t, "12.34")
 }
 
 // provideGermanLocale makes de_DE.UTF-8 available to the programs that t starts. Only Linux comes without it.

@@ -2,7 +2,7 @@ package postgres
 
 import (
 	"context"
-	"log/slog"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -21,18 +21,17 @@ SELECT EXISTS (
 		AND to_regclass($2::text) NOT IN (SELECT pg_partition_ancestors(oid))
 )`
 
-// warnIfOtherTable warns that the kind passes to table from another one that still exists. A move to a copy looks the
-// same, so that is not an error. If it cannot find out, it says nothing.
-func (e engine) warnIfOtherTable(ctx context.Context, previous, table string) {
+// checkNoOtherTable fails if the kind would pass to table from another one that still exists.
+func (e engine) checkNoOtherTable(ctx context.Context, previous, table string) error {
 	var separate bool
 	scan := func(rows pgx.Rows) error { return rows.Scan(&separate) }
 
 	_, err := e.query(ctx, statement{isSeparateTable, []any{previous, table}, scan})
 	if err != nil || !separate {
-		return
+		return err
 	}
-
-	slog.WarnContext(ctx, "postgres: the kind was last opened for another table that still exists, so the two share their states; "+
-		"if both are in use, give each its own kind or Config.Schema",
-		"table", table, "kind", e.kind, "other_table", previous)
+	return fmt.Errorf("the kind %s has the states of the table %s. If you have moved all its rows here, rename that table. "+
+		"If the two never have the same key, set Table.SharedKind for both. "+
+		"Otherwise give this table a new kind, and that one too if both have been written under this kind. "+
+		"A new kind has no states, so a table with rows then needs outbox.StartFrom", e.kind, previous)
 }

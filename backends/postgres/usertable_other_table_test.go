@@ -1,45 +1,97 @@
 package postgres_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/outbox"
 )
 
 const (
-	otherTableWarning = "postgres: the kind was last opened for another table that still exists"
+	otherTableError = "the kind stock has the states of the table"
 
-	createPosting = "CREATE TABLE SCHEMA.posting (LIKE SCHEMA.movement INCLUDING ALL)"
+	createPosting = "CREATE TABLE SCHEMA.posting (LIKE SCHEMA.movement INCLUDING ALL);"
 )
 
-// loggedAtOpenOf returns the log of a new process that opens this table under kind.
-func (s stockTable) loggedAtOpenOf(kind, table string, set func(*pgxpool.Config)) string {
+// processOn returns a new process that has opened table under kind. Only the name and SharedKind of table count.
+func (s stockTable) processOn(kind string, table postgres.Table, set func(*pgxpool.Config)) (_ stockTable, err error) {
 	s.t.Helper()
-	db := open(s.t, newPool(s.t, server.ConnString("postgres"), set), s.config)
+	s.db = open(s.t, newPool(s.t, server.ConnString("postgres"), set), s.config)
 
-	return loggedDuring(func() {
-		assert.Value(postgres.OpenTable[movement](s.t.Context(), db, kind, postgres.Table{Name: db.In(table), Key: "sku", ID: "id"}))
-	})
+	table.Name, table.Key, table.ID = s.db.In(table.Name), "sku", "id"
+	s.engine, err = postgres.OpenTable[movement](s.t.Context(), s.db, kind, table)
+	if err == nil {
+		s.store = outbox.OnEngine[movement](s.engine)
+	}
+	return s, err
 }
 
-func TestTableWarnsOnceOfAnotherTableOfItsKind(t *testing.T) {
+// errorAtOpenOf returns the error of a new process that opens this table under the kind "stock".
+func (s stockTable) errorAtOpenOf(table string, set func(*pgxpool.Config)) error {
+	s.t.Helper()
+	return assert.Err(s.processOn("stock", postgres.Table{Name: table}, set))
+}
+
+func TestTableRefusesTheKindOfAnotherTable(t *testing.T) {
+	t.Parallel()
 	s := newStockTable(t, plainMovements+createPosting, nil)
-	assert.Equal(t, s.loggedAtOpenOf("postings", "SCHEMA.posting", nil), "")
 
 	for _, mode := range queryModes {
-		logged := s.loggedAtOpenOf("stock", "SCHEMA.posting", inMode(mode))
-		wantOneWarning(t, logged, otherTableWarning, "its own kind or Config.Schema")
-		assert.Matches(t, logged, `table=.*\.posting" kind=stock other_table=.*\.movement"`)
+		assert.Contains(t, fmt.Sprint(s.errorAtOpenOf("SCHEMA.posting", inMode(mode))), otherTableError, ".movement", "SharedKind")
+	}
+	assert.NoError(t, s.errorAtOpenOf("SCHEMA.movement", nil))
+}
 
-		assert.Equal(t, s.loggedAtOpenOf("stock", "SCHEMA.posting", nil), "")
-		wantOneWarning(t, s.loggedAtStart(nil), otherTableWarning)
+func TestOnlyOneOfTwoTablesGetsANewKind(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements+createPosting, nil)
+
+	for i := range 10 {
+		opened := make(chan bool)
+		for _, name := range []string{"SCHEMA.movement", "SCHEMA.posting"} {
+			go func() {
+				table := postgres.Table{Name: s.db.In(name), Key: "sku", ID: "id"}
+				opened <- assert.Err(postgres.OpenTable[movement](t.Context(), s.db, fmt.Sprint("kind", i), table)) == nil
+			}()
+		}
+		assert.Equal(t, <-opened, !<-opened)
 	}
 }
 
-func TestTableWarnsOfALockedTableInAnotherRolesSchema(t *testing.T) {
+func TestTablesShareAKindOnRequest(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements+createPosting, nil)
+
+	for start := range 2 {
+		for _, name := range []string{"SCHEMA.movement", "SCHEMA.posting"} {
+			tenant := assert.Value(s.processOn("stock", postgres.Table{Name: name, SharedKind: true}, nil))
+			assert.Equal(t, tenant.book(sharedKeys, name, fmt.Sprint(start)).Row.Number, start+1)
+		}
+	}
+}
+
+// This follows the error, for two tables whose rows have been counted in one state.
+func TestTablesThatHaveSharedAKeyRecoverUnderNewKinds(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements+createPosting, nil)
+	names := []string{"SCHEMA.movement", "SCHEMA.posting"}
+	for _, name := range names {
+		assert.Value(s.processOn("stock", postgres.Table{Name: name, SharedKind: true}, nil)).book(sharedKeys, "k", "a")
+	}
+
+	for i, name := range names {
+		tenant := assert.Value(s.processOn(fmt.Sprint("stock", i), postgres.Table{Name: name}, nil))
+		tenant.wantStartNeeded(true)
+		assert.Equal(t, tenant.bookAfterCounting(name, "k", "b"), 2)
+	}
+}
+
+func TestTableRefusesTheKindOfALockedTableInAnotherRolesSchema(t *testing.T) {
+	t.Parallel()
 	s := newStockTable(t, plainMovements, nil)
 	role, grant := newAppRole(t, s.config.Schema)
 	staging := role + "_staging"
@@ -47,29 +99,33 @@ func TestTableWarnsOfALockedTableInAnotherRolesSchema(t *testing.T) {
 	s.run("CREATE TABLE " + staging + ".movement (LIKE SCHEMA.movement INCLUDING ALL)")
 
 	inStaging := func(c *pgxpool.Config) { c.ConnConfig.RuntimeParams["search_path"] = staging }
-	wantOneWarning(t, s.loggedAtOpenOf("stock", "movement", inStaging), otherTableWarning)
+	assert.Value(s.processOn("stock", postgres.Table{Name: "movement", SharedKind: true}, inStaging))
 
 	s.hold("LOCK " + staging + ".movement")
 	asRole := func(c *pgxpool.Config) { c.ConnConfig.User = role }
-	wantOneWarning(t, s.loggedAtStart(asRole), otherTableWarning, "other_table="+staging+".movement")
+	assert.Contains(t, fmt.Sprint(s.errorAtOpenOf("SCHEMA.movement", asRole)), otherTableError+" "+staging+".movement")
 }
 
-func TestTableDoesNotWarnOfAnotherSpelling(t *testing.T) {
+func TestTableKeepsItsKindUnderAnotherSpelling(t *testing.T) {
+	t.Parallel()
 	s := newStockTable(t, plainMovements, nil)
 	inSchema := func(c *pgxpool.Config) { c.ConnConfig.RuntimeParams["search_path"] = s.db.In("SCHEMA") }
 	quotingAll := func(c *pgxpool.Config) { c.ConnConfig.RuntimeParams["quote_all_identifiers"] = "on" }
 
-	assert.Equal(t, s.loggedAtOpenOf("stock", "MOVEMENT", inSchema), "")
-	assert.Equal(t, s.loggedAtOpenOf("stock", `SCHEMA."movement"`, nil), "")
-	assert.Equal(t, s.loggedAtStart(quotingAll), "")
+	assert.NoError(t, s.errorAtOpenOf("MOVEMENT", inSchema))
+	assert.NoError(t, s.errorAtOpenOf(`SCHEMA."movement"`, nil))
+	assert.NoError(t, s.errorAtOpenOf("SCHEMA.movement", quotingAll))
 }
 
-func TestTableDoesNotWarnOfItsPredecessor(t *testing.T) {
+func TestTableTakesTheKindOfItsPredecessor(t *testing.T) {
+	t.Parallel()
 	const rename = "ALTER TABLE SCHEMA.movement RENAME TO posting;"
 	migrations := map[string]string{
 		"renamed":       rename,
 		"behind a view": rename + "CREATE VIEW SCHEMA.movement AS TABLE SCHEMA.posting",
-		"partition":     createPosting + " PARTITION BY LIST (sku); ALTER TABLE SCHEMA.posting ATTACH PARTITION SCHEMA.movement DEFAULT",
+		"partition": `CREATE TABLE SCHEMA.posting (LIKE SCHEMA.movement INCLUDING ALL) PARTITION BY LIST (sku);
+			ALTER TABLE SCHEMA.posting ATTACH PARTITION SCHEMA.movement DEFAULT`,
+		"copied":        createPosting + "INSERT INTO SCHEMA.posting TABLE SCHEMA.movement; ALTER TABLE SCHEMA.movement RENAME TO old",
 		"damaged claim": rename + "UPDATE SCHEMA.record SET body = 'damaged' WHERE kind = ''",
 	}
 
@@ -79,7 +135,9 @@ func TestTableDoesNotWarnOfItsPredecessor(t *testing.T) {
 			s.book(sharedKeys, "k", "a")
 
 			s.run(migration)
-			assert.Equal(t, s.loggedAtOpenOf("stock", "SCHEMA.posting", nil), "")
+			next := assert.Value(s.processOn("stock", postgres.Table{Name: "SCHEMA.posting"}, nil))
+			next.wantStartNeeded(false)
+			assert.Equal(t, next.book(sharedKeys, "k", "b").Row.Number, 2)
 		})
 	}
 }

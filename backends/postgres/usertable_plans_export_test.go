@@ -11,12 +11,18 @@ import (
 
 // TableTexts returns the statements with which an engine of OpenTable looks up and inserts rows, by their names.
 func TableTexts[Row any](e durable.Engine) map[string]string {
-	sql := e.(*tableEngine[Row]).live.current.Load().sql
-	return map[string]string{
+	table := e.(*tableEngine[Row]).live.current.Load()
+	sql := table.sql
+	texts := map[string]string{
 		"read": sql.readWithRows, "settle": sql.settle, "settleOne": sql.settleOne, "put": sql.put,
 		"create": sql.through.create, "update": sql.through.update, "updateOne": sql.through.updateOne,
 		"updateUnread": sql.through.updateUnread, "updateOneUnread": sql.through.updateOneUnread,
 	}
+
+	if table.checks.lostRow != "" {
+		texts["lostRow"] = table.checks.lostRow
+	}
+	return texts
 }
 
 // SettleInTableBatch settles key with one row, in the same statement as another operation.

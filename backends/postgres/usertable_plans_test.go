@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -127,9 +128,10 @@ func (p plannedTable) use(last int) {
 		return p.shape.name(last)
 	}
 	step := func(n int, _ string) (int, plannedRow, error) { return n + 1, plannedRow{}, nil }
+	fromZero := func(context.Context, string) (int, error) { return 0, nil }
 
 	for _, config := range commitPaths {
-		write := outbox.New(identity[string], step, config).Provide(valueStoresOf[plannedRow](p.engine).on(config))
+		write := outbox.StartFrom(outbox.New(identity[string], step, config), fromZero).Provide(valueStoresOf[plannedRow](p.engine).on(config))
 		cold := fresh()
 		for _, key := range []string{hot, cold} {
 			repeated := hot
@@ -201,6 +203,7 @@ func TestTablePlans(t *testing.T) {
 	}
 	database, setup := explainedDatabase(t)
 	setup(`CREATE DOMAIN code AS varchar(40) COLLATE "POSIX" CHECK (VALUE <> '')`)
+	setup(`CREATE FUNCTION idle() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'`)
 	connString := server.ConnString(database) + " synchronous_commit=local"
 
 	for n, shape := range tableShapes {
@@ -213,6 +216,9 @@ func TestTablePlans(t *testing.T) {
 				setup(shape.create(temptingIndexes)...)
 				if analyzedRows > 0 {
 					setup(shape.fill("n", "n", 1, analyzedRows), "VACUUM ANALYZE planned")
+				}
+				if n%2 == 0 { // This adds the check for lost rows.
+					setup("CREATE TRIGGER idle AFTER INSERT ON planned EXECUTE FUNCTION idle()")
 				}
 				early, late := openPlanned(t, connString, shape), openPlanned(t, connString, shape)
 				early.use(10_000)

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/goferry/goferry/backends/postgres/internal/columns"
 	"github.com/goferry/goferry/internal/assert"
 )
@@ -34,48 +32,6 @@ func wantOneWarning(t *testing.T, logged string, parts ...string) {
 		t.Errorf("got the log %q, want one warning", logged)
 	}
 	assert.Contains(t, logged, parts...)
-}
-
-const olderMovement = "INSERT INTO SCHEMA.movement VALUES ('k', 'old', 0, now(), 1);"
-
-func (s stockTable) loggedAtStart(set func(*pgxpool.Config)) string {
-	return loggedDuring(func() { s.anotherProcess(set) })
-}
-
-func TestTableWarnsOfRowsWithoutStatesAndTheReverse(t *testing.T) {
-	s := newStockTable(t, movementsByTime, nil)
-	assert.Equal(t, s.loggedAtStart(nil), "")
-
-	s.run(olderMovement)
-	for _, mode := range queryModes {
-		assert.Contains(t, s.loggedAtStart(inMode(mode)), "WARN", "has no states", "outbox.StartFrom", "movement", "kind=stock")
-	}
-
-	s.book(writeThrough, "k", "a")
-	assert.Equal(t, s.loggedAtStart(nil), "")
-
-	s.run("TRUNCATE SCHEMA.movement")
-	assert.Contains(t, s.loggedAtStart(nil), "WARN", "has no rows", "expired", "outbox.StartFrom")
-}
-
-func TestTableOpensIfItCannotLookForRows(t *testing.T) {
-	s := newStockTable(t, plainMovements+olderMovement, nil)
-	wantQuietStart := func() {
-		t.Helper()
-		assert.Equal(t, s.loggedAtStart(nil), "")
-		assert.Equal(t, s.value("SELECT count(*) FROM pg_locks WHERE relation = 'SCHEMA.movement'::regclass AND mode = 'AccessShareLock'"), "0")
-	}
-
-	migration := s.hold("LOCK SCHEMA.movement")
-	wantQuietStart()
-	assert.Must(t, migration.Rollback(t.Context()))
-
-	// The planner evaluates the index's condition, which makes any query as slow as one on a bloated table.
-	s.run(`CREATE FUNCTION SCHEMA.slow() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
-		CREATE INDEX ON SCHEMA.movement (number) WHERE number > SCHEMA.slow();
-		CREATE OR REPLACE FUNCTION SCHEMA.slow() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(10); RETURN 1; END'`)
-	wantQuietStart()
-	s.run("DROP TABLE SCHEMA.movement")
 }
 
 func TestTableWarnsOnceOfAZeroOverADefault(t *testing.T) {

@@ -25,6 +25,9 @@ func postTypedLine(a owntable.Account, p owntable.Posting) (owntable.Account, ty
 	return a, typedLine{BookedAt: p.At.UTC().Truncate(time.Microsecond), Cents: p.Cents, Balance: a.Balance}, nil
 }
 
+// emptyAccount is the first state of every key, because the old lines of [LargeTable] have no cents.
+func emptyAccount(context.Context, string) (owntable.Account, error) { return owntable.Account{}, nil }
+
 // withOpenTable returns a ledger that writes the example's table of lines through [postgres.OpenTable].
 func withOpenTable(ctx context.Context, config *pgxpool.Config, options outbox.Config) (ledger, error) {
 	pool, err := pgxpool.NewWithConfig(ctx, config)
@@ -47,6 +50,7 @@ func withOpenTable(ctx context.Context, config *pgxpool.Config, options outbox.C
 	}
 
 	write := outbox.New(func(p owntable.Posting) string { return p.ID }, postTypedLine, options)
+	write = outbox.StartFrom(write, emptyAccount)
 	table := outbox.OnEngine[typedLine](lines)
 	lanes := ferry.PerKey(ferry.Config{}, func(p owntable.Posting) string { return p.Account }, write.Provide(table).Call)
 	return ledger{

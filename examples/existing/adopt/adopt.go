@@ -1,7 +1,7 @@
 // Package adopt moves the bookings of a running application to an outbox, and back: see docs/existing.md#adopting-a-table.
 //
 // This file is the new code, and old.go is what it replaces. switch.go chooses between them while both are deployed.
-// idle.go deals with the accounts that the new code has never written, and adjust.go corrects a busy one.
+// idle.go deletes an account that the new code may never have written, and adjust.go corrects a busy one.
 package adopt
 
 import (

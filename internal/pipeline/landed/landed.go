@@ -12,6 +12,8 @@ type Proof[R any, ID comparable, S any] func(env R, read, next, now S) []ID
 type Slot[R any, ID comparable, S any] struct {
 	proof   Proof[R, ID, S]
 	stepper any
+
+	startsFromZero bool
 }
 
 func (s *Slot[R, ID, S]) landedSlot() *Slot[R, ID, S] { return s }

@@ -16,6 +16,8 @@ import (
 type TypedEngine interface {
 	// RowType returns the type whose fields are the columns.
 	RowType() reflect.Type
+	// Adopted reports whether the table has had rows before their keys had states. It sends no request.
+	Adopted() bool
 }
 
 // ErrWrapped is the permanent refusal of a [TypedEngine] that a wrapper hides from its outbox.

@@ -20,6 +20,9 @@ const (
 	moneyArrayOID = 791
 )
 
+// isMoney reports whether c is money or an array of it.
+func (c *column) isMoney() bool { return c.OID == moneyOID || c.PlainArrayOID == moneyArrayOID }
+
 // numericType returns the counterpart of a column of money or of an array of it.
 func (c *column) numericType() string {
 	if c.PlainArrayOID != 0 {
@@ -36,10 +39,10 @@ func (c *column) castViaNumeric(text string) string {
 
 // hasDecimalsInMoney reports whether c is money or an array of it, and field has plain numbers for it.
 func (c *column) hasDecimalsInMoney(field reflect.Type) bool {
-	isArray := c.PlainArrayOID == moneyArrayOID
-	if c.OID != moneyOID && !isArray {
+	if !c.isMoney() {
 		return false
 	}
+	isArray := c.PlainArrayOID != 0
 
 	inner := innermost(field)
 	if inner == reflect.TypeFor[json.Number]() { // It reads any text, but a valid row has only numbers in it.
