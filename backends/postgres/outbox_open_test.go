@@ -116,7 +116,7 @@ func TestOpenOutboxChangesNoOtherPipelineOfItsTable(t *testing.T) {
 // Each bad movement meets a cached record.
 func TestOpenOutboxLetsAConstraintRefuseTheInput(t *testing.T) {
 	t.Parallel()
-	ctx, s := t.Context(), newStockTable(t, movementsByTime+movementGuards, nil)
+	ctx, s := t.Context(), newGuardedTable(t)
 	stock := openOutbox(t, movementsWith(outbox.Config{}), s.store, func(movement) string { return "k" })
 	assert.Value(stock.Submit(ctx, movementOf("first")))
 	booked := 1

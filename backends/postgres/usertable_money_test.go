@@ -118,7 +118,7 @@ func (m moneyStore) checkKeepsAmounts(t *testing.T, given, returned string) {
 // checkRefuses takes a text whose decimal mark the server would skip.
 func (m moneyStore) checkRefuses(t *testing.T, text string) {
 	for _, row := range []moneyRow{{Text: text}, {NullText: sql.NullString{String: text, Valid: true}}, {Texts: []string{"1", text}}} {
-		_, err := submitValues(t.Context(), m.store, outbox.Config{}, "refused", row, "a")
+		_, err := submitValues(t.Context(), m.store, outbox.Config{WriteThrough: true}, "refused", row, "a")
 		assert.Equal(t, failure.IsBadInput(err), true)
 		assert.Contains(t, fmt.Sprint(err), "lc_monetary")
 	}
