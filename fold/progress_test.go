@@ -11,12 +11,15 @@ import (
 // readReports records what a call reports about its reads. A fold needs none of the other methods.
 type readReports struct {
 	callctx.CallProgress
-	reports []string
+	reports   []string
+	submitted callctx.Submitted
 }
 
 func (r *readReports) HasRead()       { r.reports = append(r.reports, "read") }
 func (r *readReports) ReadRecovered() { r.reports = append(r.reports, "recovered") }
 func (r *readReports) Retrying(error) {}
+
+func (r *readReports) Submitted() callctx.Submitted { return r.submitted }
 
 // Each case gives the results of the first reads and writes. All later ones succeed.
 func TestWasteIsReported_AFoldReportsItsFirstReadAndRecoveredOnes(t *testing.T) {

@@ -22,6 +22,8 @@ func (c *call[R, E, K, I, ID, S, O]) stepThrough(
 		Kept:     make([]bool, len(c.inputs)),
 		Guessed:  guessed,
 		StepFunc: c.f.Step,
+		Order:    c.order,
+		Memory:   c.memory,
 	}
 	for i := range batch.Kept {
 		batch.Kept[i] = kept.has(i)
@@ -31,9 +33,7 @@ func (c *call[R, E, K, I, ID, S, O]) stepThrough(
 	*next = stepper(*next, batch)
 
 	for i, stepChanged := range batch.Changed {
-		if stepChanged {
-			changed.add(i)
-		}
+		changed.note(i, stepChanged, c.order.Matters)
 	}
 	return changed
 }

@@ -145,8 +145,9 @@ func (b *batch[S, I, Row]) agrees(clean *shadow[S, Row], record Record[S, Row], 
 // stepUndoingRejections starts again after each rejection: from the state that it has saved at the rejection before, and without
 // the rejected input. It returns false if the step changes an input's memory, because that input cannot be applied twice.
 func (b *batch[S, I, Row]) stepUndoingRejections() (Record[S, Row], bool) {
-	saved, start := b.read, 0 // saved is the record ahead of the input at start.
-	rejected := len(b.Inputs) // The input that is known to be rejected, if it is less.
+	saved, start := b.read, 0     // saved is the record ahead of the input at start.
+	rejected := len(b.Inputs)     // The input that is known to be rejected, if it is less.
+	var noted rowsByID[rejection] // What the record had noted once it had rejected that input.
 
 	for !b.backup.Changed() {
 		next, err := b.p.rewound(saved)
@@ -165,13 +166,14 @@ func (b *batch[S, I, Row]) stepUndoingRejections() (Record[S, Row], bool) {
 			}
 
 			start = end + 1
+			saved.rejected, next.rejected = noted, noted
 			end = b.stepUntilRejection(&next, start, len(b.Inputs))
 		}
 
 		if end == len(b.Inputs) {
 			return next, !b.backup.Changed()
 		}
-		rejected = end
+		rejected, noted = end, next.rejected
 	}
 	return b.read, false
 }
@@ -193,6 +195,7 @@ func (b *batch[S, I, Row]) stepSingly() Record[S, Row] {
 
 	for i := 0; err == nil && i < len(b.Inputs); i++ {
 		b.step(&next, i)
+		saved.rejected = next.rejected
 		if b.Changed[i] {
 			saved, err = b.p.saved(next)
 		}

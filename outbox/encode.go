@@ -69,11 +69,21 @@ func (p *pipeline[S, I, Row]) encodeOutbox(entries []Entry[Row]) (encodedOutbox,
 
 // encodeRest returns the body that replaces r in the store, but with an empty outbox.
 func (p *pipeline[S, I, Row]) encodeRest(r Record[S, Row]) ([]byte, error) {
-	body, err := p.records.Encode(storedRecord[S, Row]{Version: r.version + 1, State: r.State, Window: r.window})
+	if r.order.NoState {
+		return encodeWithoutState(r.version+1, r.order), nil
+	}
+
+	body, err := p.records.Encode(storedRecord[S, Row]{Version: r.version + 1, State: r.State, Window: r.window, Order: r.order})
 	if err != nil {
 		return nil, unencodable(err)
 	}
 	return body, nil
+}
+
+// encodeWithoutState omits the zero state, because a type that decodes itself may refuse it.
+func encodeWithoutState(version int64, order storedOrder) []byte {
+	encoded, _ := json.Marshal(order) // It has only numbers and valid text.
+	return rawRecord{Version: version, Order: encoded}.encode()
 }
 
 func unencodable(cause error) error {

@@ -100,6 +100,7 @@ type rawRecord struct {
 	Version int64                    `json:"version"`
 	State   json.RawMessage          `json:"state"`
 	Window  json.RawMessage          `json:"window"`
+	Order   json.RawMessage          `json:"order"`
 }
 
 // decodeRaw refuses fields that it does not know, which a rewrite would drop.
@@ -133,6 +134,9 @@ func (r rawRecord) encode() []byte {
 	}
 	if r.Window != nil {
 		body = append(append(body, `,"window":`...), r.Window...)
+	}
+	if r.Order != nil {
+		body = append(append(body, `,"order":`...), r.Order...)
 	}
 	return append(body, '}')
 }

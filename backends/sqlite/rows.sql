@@ -17,7 +17,7 @@ SELECT
 	-- This is NULL unless the record is JSON, and has the fields of an outbox and no others. Each test guards those after it.
 	CASE
 		WHEN instr(body, x'00') > 0 OR NOT json_valid(document) THEN NULL
-		WHEN json_remove(document, '$.outbox', '$.version', '$.state', '$.window') <> '{}' THEN NULL
+		WHEN json_remove(document, '$.outbox', '$.version', '$.state', '$.window', '$.order') <> '{}' THEN NULL
 		WHEN json_type(document, '$.version') = 'integer' AND document ->> 'version' > 0 THEN document -> 'state'
 	END AS state
 FROM (SELECT kind, key, body, CAST(body AS TEXT) AS document FROM record);

@@ -141,10 +141,10 @@ func TestEverySmallHistory(t *testing.T) {
 		style                            style
 		histories, reordered, impossible int
 	}{
-		{target: bareFold, profile: alone, style: full, histories: 14010, reordered: 702},
+		{target: bareFold, profile: alone, style: full, histories: 13740},
 		{target: onLogs(), profile: alone, style: full, histories: 13740},
 		{target: oneWrite, profile: alone, style: full, histories: 34726},
-		{target: oneWrite, profile: resent, style: terse, histories: 16548, reordered: 211, impossible: 3},
+		{target: oneWrite, profile: resent, style: terse, histories: 16548},
 	}
 	for _, tt := range tests {
 		found := search(tt.target, tt.profile, everyDomain(tt.style)...)

@@ -19,6 +19,7 @@ type outboxBody struct {
 		IDs     []string          `json:"ids"`
 		Outputs []json.RawMessage `json:"outputs"`
 	} `json:"window"`
+	Order json.RawMessage `json:"order"`
 }
 
 // parseOutboxBody reports whether a compact JSON value has that format. Nothing else tells which package wrote a
@@ -33,7 +34,8 @@ func parseOutboxBody(value []byte) (body outboxBody, ok bool) {
 	if decoder.Decode(&body) != nil {
 		return body, false
 	}
-	return body, body.Version > 0 && body.State != nil && len(body.Window.IDs) == len(body.Window.Outputs)
+	// A key that has only had rejections has no state.
+	return body, body.Version > 0 && (body.State != nil || body.Order != nil) && len(body.Window.IDs) == len(body.Window.Outputs)
 }
 
 func (b outboxBody) outboxRows() []durable.StoredRow {

@@ -23,6 +23,7 @@ type showRecordJSON struct {
 	State   json.RawMessage `json:"state,omitempty"`
 	Waiting rowsJSON        `json:"waiting,omitzero"`
 	Window  rowsJSON        `json:"window,omitzero"`
+	Order   json.RawMessage `json:"order,omitempty"`
 
 	Body  *payloadJSON `json:"body,omitempty"`
 	View  *payloadJSON `json:"view,omitempty"`
@@ -124,7 +125,7 @@ func (out *showRecordJSON) setBody(stored []byte, limit int) {
 		return
 	}
 
-	out.Version, out.State = body.Version, body.State
+	out.Version, out.State, out.Order = body.Version, body.State, body.Order
 	out.Window = latestRows(body.windowRows(), limit)
 
 	// A projection clears the marker and leaves the body, so the outbox of a settled record has rows that are written.

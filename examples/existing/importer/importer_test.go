@@ -93,3 +93,5 @@ func TestAnUnfinishedChunkKeepsItsOffset(t *testing.T) {
 		wantStop(1, ferry.ErrClosed)
 	})
 }
+
+func (*oneChunk) NotAside(_ context.Context, chunk []Line) ([]Line, error) { return chunk, nil }

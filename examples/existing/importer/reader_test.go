@@ -114,3 +114,5 @@ func (g *generated) SaveOffset(context.Context) error {
 	report("saved", g.next)
 	return nil
 }
+
+func (*generated) NotAside(_ context.Context, chunk []Line) ([]Line, error) { return chunk, nil }

@@ -114,3 +114,5 @@ func TestOnlyTheProducersIDBooksEachLineOnce(t *testing.T) {
 		})
 	}
 }
+
+func (*partition) NotAside(_ context.Context, chunk []Line) ([]Line, error) { return chunk, nil }

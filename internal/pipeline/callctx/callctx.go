@@ -17,6 +17,8 @@ var Jitter = rand.Float64
 
 // CallProgress receives the reports of a call about its progress. The ferry that makes the call implements it.
 type CallProgress interface {
+	// Submitted says how the inputs of the call were submitted.
+	Submitted() Submitted
 	// HasRead reports that the first read of the call has succeeded.
 	HasRead()
 	// ReadRecovered reports that a read has succeeded after the previous attempt's read had failed.

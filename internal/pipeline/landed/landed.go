@@ -3,15 +3,16 @@
 package landed
 
 // Proof returns the IDs of the inputs that next adds to read, in their order, if now shows that the store has gone from read
-// to next. If that is in doubt it returns none.
+// to next. If that is in doubt it returns nil. The result is empty, and not nil, for a write that has added no input.
 //
 // That the IDs are stored proves nothing, because another process may have stored the same inputs in another order.
 type Proof[R any, ID comparable, S any] func(env R, read, next, now S) []ID
 
-// Slot is embedded in a FoldWrite, and holds its proof and its [Stepper].
+// Slot is embedded in a FoldWrite, and holds its proof, its [Stepper] and its [Memory].
 type Slot[R any, ID comparable, S any] struct {
 	proof   Proof[R, ID, S]
 	stepper any
+	memory  any
 }
 
 func (s *Slot[R, ID, S]) landedSlot() *Slot[R, ID, S] { return s }

@@ -1,5 +1,7 @@
 package landed
 
+import "github.com/goferry/goferry/internal/pipeline/callctx"
+
 // A Stepper applies the inputs of a batch to read in place of the fold, and returns the record that they lead to. It may call
 // [Batch.Step] more than once for an input, and the last call counts. An outbox has one: see outbox/DESIGN.md#a-batch-gives-the-results-of-single-inputs.
 type Stepper[I, S, O any] = func(read S, batch *Batch[I, S, O]) (next S)
@@ -17,19 +19,17 @@ type Batch[I, S, O any] struct {
 	// Stepping is 1 more than the index of the input that is being stepped, or 0. It tells which one has panicked.
 	Stepping int
 
-	StepFunc func(record S, input I) (next S, out O, changed bool)
+	StepFunc StepFunc[I, S, O]
+
+	Order  callctx.Order
+	Memory *Memory[I, S, O] // It may be nil.
 }
 
 // Step applies the input at index i to *record, and notes its result.
 func (b *Batch[I, S, O]) Step(record *S, i int) {
 	b.Stepping = i + 1
-	next, out, changed := b.StepFunc(*record, b.Inputs[i])
+	b.Outs[i], b.Changed[i] = b.Memory.Step(b.StepFunc, record, b.Inputs[i], b.Order.InOrder(i))
 	b.Stepping = 0
-
-	b.Outs[i], b.Changed[i] = out, changed
-	if changed {
-		*record = next
-	}
 }
 
 // SetStepper gives write its stepper. I and O must be those of write.

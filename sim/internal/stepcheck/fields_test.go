@@ -45,7 +45,7 @@ func TestEveryFieldOfAPipelineIsConsidered(t *testing.T) {
 
 	considered := map[reflect.Type][]string{
 		reflect.TypeOf(write.Fold): {
-			"ID", "Read", "ReadFor", "Refs", "Guess", "Step", "Write", "proofSlot", "proof", // They are carried over.
+			"ID", "Read", "ReadFor", "Refs", "Guess", "Step", "Write", "proofSlot", "proof", "memory", // They are carried over.
 			"Retry",   // The kit has its own schedules.
 			"stepper", // It undoes changes in place, which the kit reports.
 			"_",

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim/internal/kit"
 	"github.com/goferry/goferry/sim/internal/reach"
 )
@@ -20,6 +21,28 @@ func (h *history[S, I, Row]) landed(_ kit.Do, read, next, now paired) []string {
 	return proof(h.table, h.recordOf(read), h.recordOf(next), h.recordOf(now))
 }
 
+// memory is that of the user's pipeline, for paired records. The kit has no ferry, so no input is one of SubmitInOrder.
+func (h *history[S, I, Row]) memory() *landed.Memory[int, paired, answers] {
+	own := landed.MemoryOf[I, outbox.Result[Row]](&h.write.Fold)
+	if own == nil {
+		return nil
+	}
+
+	return &landed.Memory[int, paired, answers]{
+		IsRejection: func(a answers) bool { return a.got.rejection != nil },
+		WithProof: func(next paired) (_ paired, mustWrite bool) {
+			next.record, mustWrite = own.WithProof(h.recordOf(next))
+			return next, mustWrite
+		},
+		MayHaveForgotten: func(read, next, now paired) bool {
+			return own.MayHaveForgotten(h.recordOf(read), h.recordOf(next), h.recordOf(now))
+		},
+		IsEvictable: func(read paired, n int) bool {
+			return own.IsEvictable != nil && own.IsEvictable(h.recordOf(read), h.model.inputs[n].value)
+		},
+	}
+}
+
 // callOrder follows the commits of one call.
 type callOrder struct {
 	remaining []int // The inputs behind the last that the call has applied.
@@ -28,10 +51,9 @@ type callOrder struct {
 
 // checkCommitOrder checks a commit of the call that has replaced read with next.
 //
-// The order is not promised once another call has committed in between, nor if the user has built a new fold. A user's table
-// may return a value in another form, such as a time in another zone, and then the retry cannot recognize its write either.
+// The order is not promised once another call has committed in between, nor if the user has built a new fold.
 func (h *history[S, I, Row]) checkCommitOrder(order *callOrder, read, next *node) {
-	promised := read == order.last && h.hasDefaultTable && landed.ProofOf(&h.write.Fold) != nil
+	promised := read == order.last && landed.ProofOf(&h.write.Fold) != nil
 	order.last = next
 
 	for _, e := range next.entries[len(read.entries):] {

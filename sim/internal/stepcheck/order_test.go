@@ -60,7 +60,7 @@ func (z zonedTable) Find(ctx context.Context, key string, ids []string) (map[str
 	return rows, err
 }
 
-func TestATableThatChangesTheFormOfAValueNeedNotKeepTheOrder(t *testing.T) {
+func TestATableThatChangesTheFormOfAValueKeepsTheOrder(t *testing.T) {
 	t.Parallel()
 	step := func(paid int, d deposit) (int, time.Time, error) {
 		next, _, rejection := turn(paid, d)

@@ -32,6 +32,7 @@ type pairedPipeline struct {
 	step    func(at paired, n int) (paired, answers, bool)
 	write   func(do kit.Do, ctx context.Context, key string, read, next paired) (paired, error)
 	proof   landed.Proof[kit.Do, string, paired]
+	memory  *landed.Memory[int, paired, answers] // It may be nil.
 	pending func(paired) bool
 	project func(do kit.Do, ctx context.Context, key string, read paired) (projected.Projection[string], error)
 }
@@ -42,6 +43,7 @@ type pairedPipeline struct {
 func (p pairedPipeline) provide(do kit.Do, retry schedule.Schedule) projected.Provided[error, string, int, string, answers] {
 	commit := fold.New[error](p.id, p.read, p.step, p.write, retry)
 	landed.SetProof(&commit, p.proof)
+	landed.SetMemory(&commit, p.memory)
 	commit.Guess = p.guess
 
 	return projected.New(commit, p.pending, p.project).Provide(do)

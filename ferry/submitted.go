@@ -1,0 +1,66 @@
+package ferry
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/goferry/goferry/internal/pipeline/callctx"
+)
+
+// This file tells a fold how the inputs of its batch were submitted: see projected/DESIGN.md#order-after-a-lost-reply.
+
+// submissions is the part of [callctx.Submitted] that a call stores. It does not change once the call has begun.
+type submissions struct {
+	inputs, singles, inOrder int32
+	mixed                    *callctx.Mixed
+}
+
+// countSubmission notes that w is one of the inputs of b.
+func (b *batch[K, I, O]) countSubmission(w *waiter[K, I, O]) {
+	counts := &b.context.submissions
+	counts.inputs++
+
+	switch {
+	case w.inChain:
+		counts.inOrder++
+	case w.single:
+		counts.singles++
+	}
+}
+
+// noteMixedSubmissionsLocked notes which inputs of b came from SubmitInOrder, unless all or none did.
+func (b *batch[K, I, O]) noteMixedSubmissionsLocked() {
+	counts := &b.context.submissions
+	if counts.inOrder == 0 || counts.inOrder == counts.inputs {
+		return
+	}
+
+	inOrder := make([]bool, 0, len(b.inputs))
+	for w := range b.waiters.all {
+		inOrder = append(inOrder, w.inChain)
+	}
+	counts.mixed = &callctx.Mixed{InOrder: inOrder, Inputs: slices.Clone(b.inputs)}
+}
+
+// Submitted implements [callctx.CallProgress].
+func (c *callContext[K, I, O]) Submitted() callctx.Submitted {
+	if c.isProjecting() {
+		return callctx.Submitted{} // A view is calling a fold of its own, with other inputs.
+	}
+
+	counts := c.submissions
+	submitted := callctx.Submitted{
+		Inputs:  int(counts.inputs),
+		Singles: int(counts.singles),
+		InOrder: int(counts.inOrder),
+		Mixed:   counts.mixed,
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if c.convert == nil {
+		submitted.InputType = reflect.TypeFor[I]()
+	}
+	return submitted
+}

@@ -1,0 +1,93 @@
+package fold
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/goferry/goferry/internal/pipeline/blame"
+	"github.com/goferry/goferry/internal/pipeline/landed"
+)
+
+// This file keeps an attempt from applying an input behind a later one of its call. lost.go has the results that it keeps for
+// that. See projected/DESIGN.md#order-after-a-lost-reply.
+
+var (
+	errOrderUnknown = errors.New("a write whose reply was lost may have passed over an input, which would now be applied behind later ones")
+
+	errOrderUnclear error = &blame.SplitError{
+		Err: errors.New("a wrapper has changed a batch in which only some inputs came from SubmitInOrder"),
+	}
+)
+
+// endsTheCall reports whether err is one of the errors above. Another attempt would know no more.
+func endsTheCall(err error) bool { return err == errOrderUnknown || err == errOrderUnclear }
+
+// remembers reports whether the record keeps a rejection of the input at index i.
+func (c *call[R, E, K, I, ID, S, O]) remembers(i int) bool {
+	return c.memory != nil && c.order.InOrder(i)
+}
+
+// keepOrder follows the steps of an attempt that has read *read. It prepares *next for its write, and reports whether there is one.
+func (c *call[R, E, K, I, ID, S, O]) keepOrder(read, next *S, changed changes, kept keptResults) (mustWrite bool, err error) {
+	if kept.proved == nil && c.mayReorder(read, changed) {
+		return false, errOrderUnknown
+	}
+
+	mayReject := c.memory != nil && c.order.Matters && changed.count < len(c.inputs)
+	if mayReject && slices.ContainsFunc(c.outs, c.memory.IsRejection) {
+		if c.order.Unclear {
+			return false, errOrderUnclear
+		}
+		*next, mustWrite = c.memory.WithProof(*next)
+	}
+	return mustWrite || changed.count > 0, nil
+}
+
+// mayReorder reports whether an attempt that has made these changes to *read must not write them.
+func (c *call[R, E, K, I, ID, S, O]) mayReorder(read *S, now changes) bool {
+	if !c.order.Matters || now.count == 0 {
+		return false
+	}
+
+	for _, write := range c.lost.provable {
+		inDoubt := landed.ProofOf(c.f) == nil || c.memory != nil && c.memory.MayHaveForgotten(write.read, write.next, *read)
+		if inDoubt && now.fallBehind(write.changed, len(c.inputs)) {
+			return true
+		}
+	}
+	return false
+}
+
+// changes says where in a batch the inputs have changed the record.
+type changes struct {
+	count int
+	first int // The index of the first input that has, if count is positive.
+
+	skips bitSet // The inputs that have not. It stays empty if their order does not matter.
+}
+
+// note adds the result of the input at index i.
+func (c *changes) note(i int, changed, orderMatters bool) {
+	switch {
+	case changed && c.count == 0:
+		c.count, c.first = 1, i
+	case changed:
+		c.count++
+	case orderMatters:
+		c.skips.add(i)
+	}
+}
+
+// fallBehind reports whether lost may have landed, since c repeats none of it, and has an input that c should have preceded.
+func (c changes) fallBehind(lost changes, inputs int) (behind bool) {
+	for i := range inputs {
+		if lost.skips.has(i) {
+			continue
+		}
+		if !c.skips.has(i) {
+			return false
+		}
+		behind = behind || c.first < i
+	}
+	return behind
+}
