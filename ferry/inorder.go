@@ -33,10 +33,9 @@ var errNoOrder = failure.New("ferry: SubmitInOrder needs a ferry that keeps each
 // So if the store deduplicates, you may resubmit all inputs, or the failed ones in their order, without any that you choose
 // to drop. Do that before you submit newer inputs of their keys: see docs/lanes.md#importing-in-order.
 //
-// Let the step store a "declined" row instead of rejecting, because a rejection that stores nothing has no fixed place in
-// the order. If you resubmit its input, that is decided again, after the later ones. After a lost reply, the same can happen
-// to an input between two changes of a plain fold, or of an outbox whose key another process commits meanwhile or whose
-// columns change a value. "Order after a lost reply" in package fold lists all cases.
+// An outbox repeats this method's latest rejections, so a rejected input keeps its place if you resubmit it. For that, a
+// wrapper around its Call must pass on the context. In a plain fold or a log, let the step store its rejections, or such an
+// input is decided again, after the later ones.
 //
 // A batch function that returns [InputErrors] has already decided its whole batch, so only the inputs after that batch
 // are skipped. To keep the order, it must itself fail all inputs after the first that fails.

@@ -32,3 +32,25 @@ func TestReleaseD5a755d6(t *testing.T) {
 		return restored
 	})
 }
+
+func TestTheSecondFormatOpens(t *testing.T) {
+	t.Parallel()
+	restored := newTable()
+	for key, body := range outboxtest.Format2Bodies() {
+		assert.Value(restored.Swap(t.Context(), key, "", []byte(body), false))
+	}
+	outboxtest.ResumeFormat2(t, restored)
+}
+
+// A process of an earlier release must recognize today's commits and rejections during a rolling deployment.
+func TestTheSecondFormatIsStillWritten(t *testing.T) {
+	t.Parallel()
+	table := newTable()
+	outboxtest.WriteFormat2(t, table)
+
+	written := map[string]string{}
+	for key := range table.records {
+		written[key] = string(table.records[key])
+	}
+	assert.DeepEqual(t, written, outboxtest.Format2Bodies())
+}

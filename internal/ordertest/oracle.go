@@ -35,6 +35,7 @@ type history struct {
 
 	rowsHaveOrder bool
 	mayOvertake   bool // The caller's later inputs may overtake one that has failed.
+	contradicted  bool // The caller has got another answer to an input that it has repeated.
 }
 
 // snapshot is the state and the rows of a key.
@@ -45,6 +46,8 @@ type snapshot struct {
 
 func (h *history) verdict() verdict {
 	switch {
+	case h.contradicted:
+		return reordered
 	case oracle{history: h, inOrder: true, withAnswers: true}.explains():
 		return serial
 	case !oracle{history: h, withAnswers: true}.explains():

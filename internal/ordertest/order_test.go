@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"go.uber.org/goleak"
 
@@ -116,6 +117,46 @@ func TestBatchesOfAFerryKeepTheirOrder(t *testing.T) {
 	}
 }
 
+func TestOrderAfterALostReply_InAnOutboxBesideRivals(t *testing.T) {
+	on(t, outboxes(), func(t *testing.T, target target) {
+		for _, p := range []profile{rival, resent} {
+			requireSerial(t, search(target, seeded(p), slices.Concat(everyDomain(timed), everyDomain(terse))...))
+		}
+	})
+}
+
+func TestOrderAfterALostReply_APlainFoldFailsInstead(t *testing.T) {
+	on(t, []target{bareFold, wholeRecord, perRow}, func(t *testing.T, target target) {
+		for _, p := range []profile{lostReply, seeded(alone), seeded(rival)} {
+			requireSerial(t, search(target, p, everyDomain(full)...))
+		}
+	})
+}
+
+func TestOrderAfterALostReply_AnImportEndsAsASerialRun(t *testing.T) {
+	retrying, besideARival, twoReaders := anImport, anImport, anImport
+	retrying.noRetry = false
+	besideARival.rivalInputs = 2
+	twoReaders.secondReader = true
+
+	on(t, outboxes(), func(t *testing.T, target target) {
+		synctest.Test(t, func(t *testing.T) {
+			for _, p := range []profile{anImport, retrying, besideARival, twoReaders} {
+				requireSerial(t, search(target, seeded(p), everyDomain(full)...))
+			}
+		})
+	})
+}
+
+// A log remembers no rejection, which shows that the oracle notices a resubmission that is decided again.
+func TestAnImportIntoALogIsReordered(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		if found := search(onLogs(), seeded(anImport), everyDomain(full)...); found.count[reordered] == 0 {
+			t.Error(found)
+		}
+	})
+}
+
 // Where the order is not promised, every answer must still be true.
 func TestNoAnswerIsFalse(t *testing.T) {
 	on(t, everyTarget(), func(t *testing.T, target target) {
@@ -128,7 +169,6 @@ func TestNoAnswerIsFalse(t *testing.T) {
 }
 
 // The counts support "The order of a batch" in docs/dev/verification.md.
-// They also show that the oracle finds what is not promised.
 func TestEverySmallHistory(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -136,10 +176,10 @@ func TestEverySmallHistory(t *testing.T) {
 	}
 
 	tests := []struct {
-		target                           target
-		profile                          profile
-		style                            style
-		histories, reordered, impossible int
+		target    target
+		profile   profile
+		style     style
+		histories int
 	}{
 		{target: bareFold, profile: alone, style: full, histories: 13740},
 		{target: onLogs(), profile: alone, style: full, histories: 13740},
@@ -148,8 +188,7 @@ func TestEverySmallHistory(t *testing.T) {
 	}
 	for _, tt := range tests {
 		found := search(tt.target, tt.profile, everyDomain(tt.style)...)
-		if found.histories() != tt.histories || found.count[reordered] != tt.reordered || found.count[impossible] != tt.impossible {
-			t.Errorf("want %d histories, %d reordered and %d impossible, got %v", tt.histories, tt.reordered, tt.impossible, found)
-		}
+		assert.Equal(t, found.histories(), tt.histories)
+		requireSerial(t, found)
 	}
 }

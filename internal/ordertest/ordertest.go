@@ -1,6 +1,6 @@
 // Package ordertest checks that a batch keeps its order through faults (law OrderAfterALostReply).
 //
-// One caller submits a batch whose inputs depend on their order. A [world] disturbs its requests, and may let a rival or a
+// One caller submits or imports a batch whose inputs depend on their order. A [world] disturbs its requests, and may let a rival or a
 // sweeper act between them. Afterwards an oracle, which knows nothing of retries, searches for a serial execution with the same
 // answers, state and rows. A [search] plays every small history of a [profile], or seeded ones.
 //
@@ -17,7 +17,11 @@ import (
 // lostReply has every batch of two or three inputs in which a rejection precedes a change, and loses the reply to its commit.
 var lostReply = profile{name: "a lost reply", firstFaults: []fault{loseReply}}
 
-// Outboxes loses the replies to commits on an empty engine, in each of the ways in which an outbox can commit.
+// anImport has outages that last longer than a call retries, and restarts.
+var anImport = profile{name: "an import", lanes: submitInOrder, imports: true, noRetry: true, faults: 3, restarts: 2}
+
+// Outboxes loses the replies to commits on an empty engine, in each of the ways in which an outbox can commit. It also imports
+// through outages and restarts, beside a rival.
 func Outboxes(t *testing.T, engine durable.Engine) {
 	t.Helper()
 
@@ -29,6 +33,12 @@ func Outboxes(t *testing.T, engine durable.Engine) {
 	} {
 		target := outboxOn(name, outbox.OnEngine[Line](engine), config)
 		requireSerial(t, search(target, lostReply, rules{lock, full}))
+
+		if config.Window == 0 { // A small one forgets the lines of an earlier batch.
+			imports := anImport
+			imports.samples, imports.rivalInputs = 12, 1
+			requireSerial(t, search(target, imports, rules{lock, full}))
+		}
 	}
 }
 

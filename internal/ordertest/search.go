@@ -25,8 +25,13 @@ type profile struct {
 	badInput    bool // It may have one for which the step panics.
 	onlyLeading bool // No input that changes nothing follows one that changes the key.
 
-	lanes   laneCall // The batch goes through a ferry. That needs a synctest bubble.
+	lanes   laneCall // The batch goes through a ferry. Only a synctest bubble makes that repeatable.
 	noRetry bool     // The first fault ends the call.
+
+	// imports lets the caller resubmit the inputs that have failed, and repeat all of them after so many restarts.
+	imports      bool
+	restarts     int
+	secondReader bool // The rival may import the same batch.
 }
 
 // search plays the histories of a profile on a target, for each of the rules.

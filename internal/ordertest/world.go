@@ -132,8 +132,11 @@ const (
 )
 
 func (w *world) submit(ctx context.Context) []answer {
-	if w.profile.lanes != direct {
-		return w.submitToLanes(ctx)
+	switch {
+	case w.profile.imports:
+		return w.importBatch(ctx)
+	case w.profile.lanes != direct:
+		return w.submitToLanes(ctx, w.system.caller, w.batch)
 	}
 
 	answers, err := w.system.caller(ctx, w.batch)
@@ -143,10 +146,10 @@ func (w *world) submit(ctx context.Context) []answer {
 	return answers
 }
 
-func (w *world) submitToLanes(ctx context.Context) []answer {
+func (w *world) submitToLanes(ctx context.Context, process batchFunc, batch []input) []answer {
 	config := ferry.Config{MaxBatch: 2 + w.choices.below(3), Linger: time.Millisecond}
 	call := func(ctx context.Context, _ string, inputs []input) ([]answer, error) {
-		return w.system.caller(ctx, inputs)
+		return process(ctx, inputs)
 	}
 	lanes := ferry.PerKey(config, func(input) string { return "k" }, call)
 	defer lanes.Close(ctx)
@@ -156,7 +159,7 @@ func (w *world) submitToLanes(ctx context.Context) []answer {
 		submit = lanes.SubmitAll
 	}
 
-	answers, errs := submit(ctx, w.batch)
+	answers, errs := submit(ctx, batch)
 	for i, err := range errs {
 		answers[i].err = err
 	}

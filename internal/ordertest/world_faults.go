@@ -97,6 +97,11 @@ func (w *world) letOthersAct() {
 		w.note("a sweep")
 	}
 
+	if w.profile.secondReader && w.choices.below(4) == 0 {
+		w.profile.secondReader = false
+		w.importAsRival()
+	}
+
 	narrow := w.profile.firstFaults != nil
 	if w.profile.rivalInputs == 0 || narrow && w.writes == 0 || w.choices.areSeeded() && w.choices.maybe() {
 		return

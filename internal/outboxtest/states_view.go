@@ -50,6 +50,7 @@ func (v StatesView) takesAnyBody(t *testing.T) {
 		"text":          {`{"version":1,"state":"é😀"}`, `"é😀"`},
 		"null":          {`{"version":1,"state":null}`, "null"},
 		"edited":        {`{"state": true, "version": 10 }`, "true"},
+		"with order":    {`{"version":1,"state":2,"order":{"commits":"\n0123456789a","at":1}}`, "2"},
 		"odd row":       {`{"outbox":[{"id":"\u0000","row":{"state":"\ud800"}}],"version":1,"state":2}`, "2"},
 		"other field":   {`{"version":1,"state":"CA","city":"Fresno"}`, "NULL"},
 		"no version":    {`{"state":2}`, "NULL"},

@@ -34,6 +34,8 @@ func (s *oneChunk) SetAside(context.Context, Line, error) error {
 	return s.asideErr
 }
 
+func (*oneChunk) NotAside(_ context.Context, chunk []Line) ([]Line, error) { return chunk, nil }
+
 func (s *oneChunk) SaveOffset(context.Context) error {
 	s.saved = true
 	return nil
@@ -93,5 +95,3 @@ func TestAnUnfinishedChunkKeepsItsOffset(t *testing.T) {
 		wantStop(1, ferry.ErrClosed)
 	})
 }
-
-func (*oneChunk) NotAside(_ context.Context, chunk []Line) ([]Line, error) { return chunk, nil }

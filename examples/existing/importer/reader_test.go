@@ -103,6 +103,8 @@ func (g *generated) SetAside(_ context.Context, line Line, _ error) error {
 	return nil
 }
 
+func (*generated) NotAside(_ context.Context, chunk []Line) ([]Line, error) { return chunk, nil }
+
 func (g *generated) SaveOffset(context.Context) error {
 	runtime.GC()
 	runtime.GC() // The second collection empties the pools.
@@ -114,5 +116,3 @@ func (g *generated) SaveOffset(context.Context) error {
 	report("saved", g.next)
 	return nil
 }
-
-func (*generated) NotAside(_ context.Context, chunk []Line) ([]Line, error) { return chunk, nil }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"testing"
 
 	"github.com/goferry/goferry/internal/assert"
@@ -36,6 +37,10 @@ func (p *partition) SetAside(_ context.Context, line Line, cause error) error {
 		p.aside = append(p.aside, line)
 	}
 	return p.asideErr
+}
+
+func (p *partition) NotAside(_ context.Context, chunk []Line) ([]Line, error) {
+	return slices.DeleteFunc(slices.Clone(chunk), func(line Line) bool { return slices.Contains(p.aside, line) }), nil
 }
 
 func (p *partition) SaveOffset(context.Context) error {
@@ -114,5 +119,3 @@ func TestOnlyTheProducersIDBooksEachLineOnce(t *testing.T) {
 		})
 	}
 }
-
-func (*partition) NotAside(_ context.Context, chunk []Line) ([]Line, error) { return chunk, nil }
