@@ -37,8 +37,9 @@ func conformance(t *testing.T, c *mongotest.Cluster) {
 		"outbox": func(t *testing.T, h *handle) {
 			outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
 		},
-		"order of an outbox": func(t *testing.T, h *handle) { ordertest.Outboxes(t, h.Kind("test")) },
-		"order of a log":     func(t *testing.T, h *handle) { ordertest.Logs(t, h.Kind("test")) },
+		"order of an outbox":         func(t *testing.T, h *handle) { ordertest.Outboxes(t, h.Kind("test")) },
+		"second format of an outbox": func(t *testing.T, h *handle) { outboxtest.Format2(t, h.Kind("test")) },
+		"order of a log":             func(t *testing.T, h *handle) { ordertest.Logs(t, h.Kind("test")) },
 		"reused strings": func(t *testing.T, h *handle) {
 			outboxtest.ReusedStrings(t, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
 		},

@@ -1,6 +1,7 @@
 package postgres_test
 
 import (
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -123,6 +124,8 @@ func TestOpenOutboxInARollingDeployment(t *testing.T) {
 	program := released.Build(t, released.Previous, "backends/postgres", source)
 
 	for name, storeOf := range receiptStores {
+		t.Run(name+"/an import", func(t *testing.T) { oldProcessLeavesRejectionsAlone(t, program, name, storeOf) })
+
 		for _, oldConfig := range []string{"empty", "cached", "shared"} {
 			t.Run(name+"/"+oldConfig, func(t *testing.T) {
 				load, s := newPaymentLoad(t), storeOf.inNewSchema(t)
@@ -149,4 +152,29 @@ func TestOpenOutboxInARollingDeployment(t *testing.T) {
 			})
 		}
 	}
+}
+
+// oldProcessLeavesRejectionsAlone starts program on a key whose record has the second format.
+func oldProcessLeavesRejectionsAlone(t *testing.T, program, storeName string, storeOf receiptsOf) {
+	s := storeOf.inNewSchema(t)
+	store := s.open(t)
+	payments := openPayments(t, store)
+
+	_, errs := payments.SubmitInOrder(t.Context(), []outboxtest.Payment{{ID: "x", Cents: -5}, {ID: "a", Cents: 9}})
+	assert.Must(t, errors.Join(errs...))
+	before, _, err := store.Get(t.Context(), "0")
+	assert.Must(t, err)
+
+	old := exec.CommandContext(t.Context(), program, server.ConnString("postgres"), s.config.Schema, storeName, "cached")
+	_, err = old.Output()
+	exit, ok := errors.AsType[*exec.ExitError](err)
+	if !ok {
+		t.Fatalf("got %v, want the program to fail", err)
+	}
+	assert.Contains(t, string(exit.Stderr), "cannot be decoded")
+
+	after, _, err := store.Get(t.Context(), "0")
+	assert.Must(t, err)
+	assert.Equal(t, string(after), string(before))
+	assert.Equal(t, len(assert.Value(store.Find(t.Context(), "0", []string{"all0", "old1"}))), 0)
 }

@@ -22,3 +22,8 @@ func TestRelease7337d578(t *testing.T) {
 		return outbox.OnEngine[outboxtest.Receipt](db.Kind("accounts"))
 	})
 }
+
+func TestTheSecondFormatOfAnOutboxOpens(t *testing.T) {
+	t.Parallel()
+	outboxtest.Format2(t, newDB(t, nil).Kind("accounts"))
+}

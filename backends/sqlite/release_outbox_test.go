@@ -23,3 +23,8 @@ func TestRelease7337d578(t *testing.T) {
 		return outbox.OnEngine[outboxtest.Receipt](db.Kind("accounts"))
 	})
 }
+
+func TestTheSecondFormatOfAnOutboxOpens(t *testing.T) {
+	t.Parallel()
+	outboxtest.Format2(t, open(t, newFile(t), sqlite.Config{}).Kind("accounts"))
+}

@@ -125,10 +125,11 @@ func TestOrderAfterALostReply_InAnOutboxBesideRivals(t *testing.T) {
 	})
 }
 
+// The answers are terse, because an input that is rejected again may be told of a later state.
 func TestOrderAfterALostReply_APlainFoldFailsInstead(t *testing.T) {
 	on(t, []target{bareFold, wholeRecord, perRow}, func(t *testing.T, target target) {
 		for _, p := range []profile{lostReply, seeded(alone), seeded(rival)} {
-			requireSerial(t, search(target, p, everyDomain(full)...))
+			requireSerial(t, search(target, p, everyDomain(terse)...))
 		}
 	})
 }
@@ -189,6 +190,8 @@ func TestEverySmallHistory(t *testing.T) {
 	for _, tt := range tests {
 		found := search(tt.target, tt.profile, everyDomain(tt.style)...)
 		assert.Equal(t, found.histories(), tt.histories)
-		requireSerial(t, found)
+		if found.count[reordered]+found.count[impossible] > 0 {
+			t.Error(found)
+		}
 	}
 }

@@ -20,6 +20,11 @@ func TestOrderAfterALostReply_WithinABatch(t *testing.T) {
 	ordertest.Outboxes(t, open(t, common.Endpoints()...).Kind("test"))
 }
 
+func TestTheSecondFormatOfAnOutboxOpens(t *testing.T) {
+	t.Parallel()
+	outboxtest.Format2(t, open(t, common.Endpoints()...).Kind("test"))
+}
+
 func TestOutboxWithReusedStrings(t *testing.T) {
 	t.Parallel()
 	engine := open(t, common.Endpoints()...).Kind("test")

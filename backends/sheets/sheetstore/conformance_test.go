@@ -20,6 +20,7 @@ func TestEngineContract(t *testing.T) {
 			outboxtest.Simulate(t, 1, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
 		},
 		"order of a batch": func(t *testing.T, b book) { ordertest.Outboxes(t, b.engine(t)) },
+		"second format":    func(t *testing.T, b book) { outboxtest.Format2(t, b.engine(t)) },
 		"reused strings": func(t *testing.T, b book) {
 			outboxtest.ReusedStrings(t, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
 		},
