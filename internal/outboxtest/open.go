@@ -36,10 +36,15 @@ func Opened(t *testing.T, table outbox.Table[Receipt]) {
 		keyOf := func(Payment) string { return key }
 		one := Open(t, write, table, keyOf, outbox.Options{})
 		other := Open(t, write, table, keyOf, outbox.Options{})
+
+		// A rejection stores no state, so none may be taken from a cache either.
+		overdrafts, errs := one.SubmitInOrder(ctx, []Payment{{ID: "x", Cents: -101}})
+		assert.Must(t, errs[0])
+		assert.ErrorIs(t, overdrafts[0].Result.Rejection, ErrOverdrawn)
 		assert.Equal(t, assert.Value(one.State(ctx, key)).Cents, 100)
 
-		first := assert.Value(one.Submit(ctx, Payment{ID: "a", Cents: -60})).Result
 		assert.Value(one.Submit(ctx, Payment{ID: "b", Cents: 1}))
+		first := assert.Value(one.Submit(ctx, Payment{ID: "a", Cents: -60})).Result
 		assert.Value(other.Submit(ctx, Payment{ID: "c", Cents: -40}))
 		assert.ErrorIs(t, assert.Value(one.Submit(ctx, Payment{ID: "d", Cents: -40})).Result.Rejection, ErrOverdrawn)
 
