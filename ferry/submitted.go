@@ -1,7 +1,6 @@
 package ferry
 
 import (
-	"reflect"
 	"slices"
 
 	"github.com/goferry/goferry/internal/pipeline/callctx"
@@ -44,23 +43,29 @@ func (b *batch[K, I, O]) noteMixedSubmissionsLocked() {
 
 // Submitted implements [callctx.CallProgress].
 func (c *callContext[K, I, O]) Submitted() callctx.Submitted {
-	if c.isProjecting() {
-		return callctx.Submitted{} // A view is calling a fold of its own, with other inputs.
-	}
-
-	counts := c.submissions
-	submitted := callctx.Submitted{
-		Inputs:  int(counts.inputs),
-		Singles: int(counts.singles),
-		InOrder: int(counts.inOrder),
-		Mixed:   counts.mixed,
-	}
-
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if c.convert == nil {
-		submitted.InputType = reflect.TypeFor[I]()
+	return callctx.Submitted{
+		Inputs:     int(c.submissions.inputs),
+		Singles:    int(c.submissions.singles),
+		InOrder:    int(c.submissions.inOrder),
+		Mixed:      c.submissions.mixed,
+		Boxed:      c.convert != nil,
+		Projecting: c.isProjecting(),
 	}
-	return submitted
+}
+
+// SubmittedInputs implements [callctx.CallProgress].
+func (c *callContext[K, I, O]) SubmittedInputs() any {
+	c.ferry.mu.Lock()
+	defer c.ferry.mu.Unlock()
+
+	var inputs []I
+	if c.batch != nil {
+		for w := range c.batch.waiters.all {
+			inputs = append(inputs, w.input)
+		}
+	}
+	return inputs
 }

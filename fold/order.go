@@ -1,10 +1,12 @@
 package fold
 
 import (
+	"context"
 	"errors"
 	"slices"
 
 	"github.com/goferry/goferry/internal/pipeline/blame"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/internal/pipeline/landed"
 )
 
@@ -15,7 +17,7 @@ var (
 	errOrderUnknown = errors.New("a write whose reply was lost may have passed over an input, which would now be applied behind later ones")
 
 	errOrderUnclear error = &blame.SplitError{
-		Err: errors.New("a wrapper has changed a batch in which only some inputs came from SubmitInOrder"),
+		Err: errors.New("a wrapper has converted a batch in which only some inputs came from SubmitInOrder"),
 	}
 )
 
@@ -28,19 +30,36 @@ func (c *call[R, E, K, I, ID, S, O]) remembers(i int) bool {
 }
 
 // keepOrder follows the steps of an attempt that has read *read. It prepares *next for its write, and reports whether there is one.
-func (c *call[R, E, K, I, ID, S, O]) keepOrder(read, next *S, changed changes, kept keptResults) (mustWrite bool, err error) {
+func (c *call[R, E, K, I, ID, S, O]) keepOrder(
+	ctx context.Context, read, next *S, changed changes, kept keptResults,
+) (mustWrite bool, err error) {
 	if kept.proved == nil && c.mayReorder(read, changed) {
-		return false, errOrderUnknown
+		if !c.order.FromSingles || !callctx.WereSubmitted(ctx, c.inputs) {
+			return false, errOrderUnknown
+		}
 	}
 
-	mayReject := c.memory != nil && c.order.Matters && changed.count < len(c.inputs)
-	if mayReject && slices.ContainsFunc(c.outs, c.memory.IsRejection) {
+	if c.storesProofs() && changed.count < len(c.inputs) && slices.ContainsFunc(c.outs, c.memory.IsRejection) {
 		if c.order.Unclear {
 			return false, errOrderUnclear
 		}
-		*next, mustWrite = c.memory.WithProof(*next)
+		*next, mustWrite = c.memory.WithProof(*next, changed.count > 0)
 	}
 	return mustWrite || changed.count > 0, nil
+}
+
+// storesProofs reports whether a write with a rejection leaves a proof in the record. That of single callers does not, so that a
+// program which only calls Submit keeps the first format.
+func (c *call[R, E, K, I, ID, S, O]) storesProofs() bool {
+	return c.memory != nil && c.order.Matters && !c.order.FromSingles
+}
+
+// mayHaveLanded reports whether the store may have taken write, although *read has no proof of that.
+func (c *call[R, E, K, I, ID, S, O]) mayHaveLanded(write *lostWrite[S, O], read *S) bool {
+	if c.memory == nil {
+		return landed.ProofOf(c.f) == nil
+	}
+	return !c.storesProofs() || c.memory.MayHaveForgotten(write.read, write.next, *read)
 }
 
 // mayReorder reports whether an attempt that has made these changes to *read must not write them.
@@ -49,9 +68,9 @@ func (c *call[R, E, K, I, ID, S, O]) mayReorder(read *S, now changes) bool {
 		return false
 	}
 
-	for _, write := range c.lost.provable {
-		inDoubt := landed.ProofOf(c.f) == nil || c.memory != nil && c.memory.MayHaveForgotten(write.read, write.next, *read)
-		if inDoubt && now.fallBehind(write.changed, len(c.inputs)) {
+	for i := range c.lost.provable {
+		write := &c.lost.provable[i]
+		if now.fallBehind(write.changed, len(c.inputs)) && c.mayHaveLanded(write, read) {
 			return true
 		}
 	}

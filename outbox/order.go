@@ -22,8 +22,11 @@ const (
 // the order of its inputs matters.
 type storedOrder struct {
 	// Commits has the latest commits that a retry may have to recognize: see commitID. At is the version that the last has written.
-	Commits digests `json:"commits"`
-	At      int64   `json:"at"`
+	Commits digests `json:"commits,omitempty"`
+	At      int64   `json:"at,omitempty"`
+
+	// DroppedAt is the last version that has dropped commits to make room.
+	DroppedAt int64 `json:"droppedAt,omitempty"`
 
 	// Rejected has the latest rejections of SubmitInOrder, and RejectedAt is the version that has added the last.
 	Rejected   rejections `json:"rejected,omitempty"`
@@ -43,7 +46,7 @@ func (p *pipeline[S, I, Row]) orderMemory() *landed.Memory[I, Record[S, Row], Re
 	}
 
 	if p.config.Window > 0 {
-		memory.IsEvictable = func(read Record[S, Row], input I) bool {
+		memory.InWindow = func(read Record[S, Row], input I) bool {
 			_, found := read.find(p.id(input))
 			return found
 		}
@@ -115,32 +118,53 @@ func (r Record[S, Row]) hasRejected() bool { return r.rejected != rowsByID[rejec
 // hasState reports whether the key has a state of its own. One that has only had rejections is still new.
 func (r Record[S, Row]) hasState() bool { return r.token != "" && !r.order.NoState }
 
-func withProof[S, Row any](next Record[S, Row]) (_ Record[S, Row], mustWrite bool) {
+func withProof[S, Row any](next Record[S, Row], changed bool) (_ Record[S, Row], mustWrite bool) {
 	next.needsProof = true
+	next.onlyRejects = !changed
 	return next, next.hasRejected()
 }
 
-// withNextOrder returns next with the field that its commit is to store. onlyRejects says that the batch has accepted nothing.
-func withNextOrder[S, Row any](read, next Record[S, Row], onlyRejects bool) Record[S, Row] {
+// withNextOrder returns next with the field that its commit is to store.
+func withNextOrder[S, Row any](read, next Record[S, Row]) Record[S, Row] {
 	order, version := read.order, read.version+1
 	if version-order.RejectedAt > orderLasts {
 		order.Rejected, order.RejectedAt = "", 0
 	}
-	if version-order.At > orderLasts {
+	if version-max(order.At, order.DroppedAt) > orderLasts {
 		order = storedOrder{}
 	}
 
 	if next.needsProof {
-		order.Commits, order.At = order.Commits.adding(commitID(read, next), maxCommits), version
+		order.Commits, order.At = order.Commits.adding(commitID(read, next)).last(maxCommits), version
 	}
 	if next.hasRejected() {
 		order.Rejected, order.RejectedAt = order.Rejected.adding(next.rejected), version
 	}
-	order.NoState = onlyRejects && !read.hasState()
+	order.NoState = next.onlyRejects && !read.hasState()
 
 	next.order = order
-	next.needsProof, next.rejected = false, rowsByID[rejection]{}
+	next.needsProof, next.onlyRejects, next.rejected = false, false, rowsByID[rejection]{}
 	return next
+}
+
+// shrunk returns the field of the record with this version, after it has forgotten the older half of its rejections, or else
+// its older commits. It keeps what that version has added, which includes so many rejections.
+func (o storedOrder) shrunk(version int64, rejections int) storedOrder {
+	if fewer := o.Rejected.halved(rejections); len(fewer) < len(o.Rejected) {
+		o.Rejected = fewer
+		if fewer == "" {
+			o.RejectedAt = 0
+		}
+		return o
+	}
+
+	switch commits := itemsOf(string(o.Commits)); {
+	case o.At < version && len(commits) > 0:
+		o.Commits, o.At, o.DroppedAt = "", 0, version
+	case len(commits) > 1:
+		o.Commits, o.DroppedAt = o.Commits.last(1), version
+	}
+	return o
 }
 
 // commitID identifies the commit that turns read into next. Whichever process makes it, the key passes through the same states.
@@ -167,12 +191,12 @@ func hasLanded[S, Row any](_ Table[Row], read, next, now Record[S, Row]) []strin
 	return append([]string{}, addedIDs(read, next)...)
 }
 
-// mayHaveForgotten reports whether now has all that next has added to read, after enough writes to have dropped the proof.
+// mayHaveForgotten reports whether now has all that next has added to read, after writes that may have dropped the proof.
 func mayHaveForgotten[S, Row any](read, next, now Record[S, Row]) bool {
 	for _, id := range addedIDs(read, next) {
 		if _, stored := now.find(id); !stored {
 			return false
 		}
 	}
-	return now.version-read.version > maxCommits
+	return now.version-read.version > maxCommits || now.order.DroppedAt > read.version
 }

@@ -35,9 +35,11 @@ type digests string
 
 func (d digests) has(digest string) bool { return strings.Contains(string(d), "\n"+digest) }
 
-// adding returns the last n items of d and digest.
-func (d digests) adding(digest string, n int) digests {
-	items := append(itemsOf(string(d)), digest)
+func (d digests) adding(digest string) digests { return d + "\n" + digests(digest) }
+
+// last returns at most n items of d, which must not be empty.
+func (d digests) last(n int) digests {
+	items := itemsOf(string(d))
 	return digests("\n" + strings.Join(items[max(len(items)-n, 0):], "\n"))
 }
 
@@ -54,11 +56,17 @@ func newRejection(id string, err error) rejection {
 
 func causeOf(text string) string { return digestOf(text)[:causeBytes] }
 
+// innermost follows the first of several errors that err may wrap.
 func innermost(err error) error {
-	for errors.Unwrap(err) != nil {
-		err = errors.Unwrap(err)
+	inner := errors.Unwrap(err)
+	if joined, ok := err.(interface{ Unwrap() []error }); ok && len(joined.Unwrap()) > 0 {
+		inner = joined.Unwrap()[0]
 	}
-	return err
+
+	if inner == nil {
+		return err
+	}
+	return innermost(inner)
 }
 
 // storableText returns the beginning of the text of err, in a form that every store takes.

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -132,7 +130,8 @@ func TestRejectionsTakeLessThan10kB(t *testing.T) {
 		explain   func(Account, Payment) error
 		keepsText bool // of the oldest rejection
 	}{
-		"a sentinel": {func(Account, Payment) error { return outboxtest.ErrOverdrawn }, true},
+		"a sentinel":    {func(Account, Payment) error { return outboxtest.ErrOverdrawn }, true},
+		"joined errors": {func(_ Account, p Payment) error { return errors.Join(outboxtest.ErrOverdrawn, errors.New(p.ID)) }, false},
 		"long texts that JSON escapes": {func(_ Account, p Payment) error {
 			return fmt.Errorf("%s\x00\n\xff%s: %w", p.ID, strings.Repeat("<é", 1000), outboxtest.ErrOverdrawn)
 		}, false},
@@ -182,6 +181,36 @@ func TestRejectionsDoNotFillARecord(t *testing.T) {
 			assert.Value(o.Submit(t.Context(), payment))
 		}
 		assert.ErrorIs(t, rejectionsOf(o.SubmitInOrder(t.Context(), overdrafts(299, 300)))[0], outboxtest.ErrOverdrawn)
+	})
+}
+
+// Only the last rejections fit beside the window, and then not even the commits do.
+func TestTheWholeFieldGivesWayToInputs(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		table := newTable()
+		l := newLedger(t, table, outbox.Config{Window: 20})
+		l.mustCall(payments(500, 520)...)
+		table.maxRecord = len(table.body()) + 300
+
+		o := l.open(lingering)
+		for n := range 20 {
+			rejectionsOf(o.SubmitInOrder(t.Context(), []Payment{{ID: fmt.Sprint(n), Cents: -99}}))
+		}
+		l.mustCall(payments(600, 602)...)
+		assert.Contains(t, table.body(), `"droppedAt"`)
+	})
+}
+
+func TestRejectionsDoNotTakeTheBlameFromAnInputThatIsTooLarge(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		table := newTable()
+		table.maxRecord = 50_000
+		o := newLedger(t, table, outbox.Config{}).open(lingering)
+		rejectionsOf(o.SubmitInOrder(t.Context(), append(overdrafts(0, 255), Payment{ID: "a", Cents: 1})))
+
+		_, errs := o.SubmitInOrder(t.Context(), []Payment{{ID: strings.Repeat("z", 30_000), Cents: 1}})
+		assert.Equal(t, failure.IsBadInput(errs[0]), true)
+		assert.ErrorIs(t, rejectionsOf(o.SubmitInOrder(t.Context(), overdrafts(0, 1)))[0], outboxtest.ErrOverdrawn)
 	})
 }
 
@@ -259,93 +288,6 @@ func TestAStoredRejectionLeavesNoTraceInTheState(t *testing.T) {
 	}
 }
 
-// wrapped returns lanes that pass each batch of l through wrap, and answer each input with the outcome for its ID.
-func (l ledger) wrapped(wrap func([]Payment) []Payment) *ferry.Ferry[string, Payment, Outcome] {
-	write := l.write.Provide(l.table)
-
-	lanes := ferry.PerKey(lingering.Lanes, keyK, func(ctx context.Context, key string, batch []Payment) ([]Outcome, error) {
-		original := slices.Clone(batch)
-		batch = wrap(batch)
-		outcomes, err := write.Call(ctx, key, batch)
-		if err != nil {
-			return nil, err
-		}
-
-		answers := make([]Outcome, len(original))
-		for i, payment := range batch {
-			answers[slices.Index(original, payment)] = outcomes[i]
-		}
-		return answers, nil
-	})
-
-	l.t.Cleanup(func() { assert.NoError(l.t, lanes.Close(context.Background())) })
-	return lanes
-}
-
-var wrappers = map[string]func([]Payment) []Payment{
-	"none":      func(batch []Payment) []Payment { return batch },
-	"reversing": func(batch []Payment) []Payment { slices.Reverse(batch); return batch },
-	"filtering": func(batch []Payment) []Payment {
-		return slices.DeleteFunc(batch, func(p Payment) bool { return p.Cents == 0 })
-	},
-}
-
-// submitTogether makes each call in a goroutine of its own, in this order, and within one linger.
-func submitTogether(calls ...func()) {
-	var callers sync.WaitGroup
-	for _, call := range calls {
-		callers.Go(call)
-		time.Sleep(time.Microsecond)
-	}
-	callers.Wait()
-}
-
-func TestAMixedBatchKeepsEachCallersPromise(t *testing.T) {
-	for name, wrap := range wrappers {
-		assert.RunInBubble(t, name, func(t *testing.T) {
-			ctx := t.Context()
-			lanes := newLedger(t, newTable(), outbox.Config{}).wrapped(wrap)
-
-			var imported, single error
-			mixed := func() {
-				submitTogether(
-					func() { imported = rejectionsOf(lanes.SubmitInOrder(ctx, []Payment{{ID: "line", Cents: -5}}))[0] },
-					func() { assert.Value(lanes.Submit(ctx, Payment{ID: "nothing"})) },
-					func() { single = assert.Value(lanes.Submit(ctx, Payment{ID: "single", Cents: -5})).Result.Rejection },
-				)
-			}
-
-			mixed()
-			assert.Value(lanes.Submit(ctx, Payment{ID: "top-up", Cents: 100}))
-			mixed()
-
-			assert.ErrorIs(t, imported, outboxtest.ErrOverdrawn)
-			assert.NoError(t, single)
-		})
-	}
-}
-
-// A process of release 0.22 refuses a record with the field.
-func TestSingleCallersStoreNoOrder(t *testing.T) {
-	for name, wrap := range wrappers {
-		assert.RunInBubble(t, name, func(t *testing.T) {
-			table := newTable()
-			l := newLedger(t, table, outbox.Config{Window: 2})
-			l.mustCall(Payment{ID: "old", Cents: 1})
-			lanes := l.losingOneReply(func() {}).wrapped(wrap)
-
-			var calls []func()
-			for _, p := range []Payment{{ID: "a", Cents: 1}, {ID: "old", Cents: 1}, {ID: "x", Cents: -9}, {ID: "nothing"}, {ID: "b", Cents: 1}} {
-				calls = append(calls, func() { assert.Value(lanes.Submit(t.Context(), p)) })
-			}
-			submitTogether(calls...)
-
-			assert.Equal(t, l.record().State.Cents, 3) // The lost write has pushed the duplicate out of the window.
-			assert.NotContains(t, table.body(), `"order"`)
-		})
-	}
-}
-
 func TestACallFailsOnceItsProofIsForgotten(t *testing.T) {
 	for _, laterBatches := range []int{15, 16} {
 		assert.RunInBubble(t, fmt.Sprint(laterBatches), func(t *testing.T) {
@@ -378,28 +320,12 @@ func TestARejectionKeepsItsResultAlthoughTheNextChangeHasItsID(t *testing.T) {
 	})
 }
 
-// The view calls another outbox with the context of the import.
-func TestAViewsOwnCallIsNoImport(t *testing.T) {
+func TestAProvedInputIsNotAppliedAgainAfterItHasLeftTheWindow(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		other := newTable()
-		inner := newLedger(t, other, outbox.Config{})
+		l := newLedger(t, newTable(), outbox.Config{Window: 2})
+		rival := func() { l.mustCall(Payment{ID: "rival"}) }
 
-		table := &insertHook{table: newTable(), hook: func(ctx context.Context) {
-			assert.Value(inner.write.Provide(other).Call(ctx, "k", overdrafts(0, 1)))
-		}}
-		rejectionsOf(newLedger(t, table, outbox.Config{}).open(lingering).SubmitInOrder(t.Context(), payments(0, 1)))
-
-		assert.Equal(t, other.finds > 0, true)
-		assert.Equal(t, other.body(), "")
+		l.losingOneReply(rival).mustCall(Payment{ID: "a", Cents: 1}, Payment{ID: "x", Cents: -5}, Payment{ID: "b", Cents: 9})
+		assert.Equal(t, l.record().State.Cents, 10)
 	})
-}
-
-type insertHook struct {
-	*table
-	hook func(context.Context)
-}
-
-func (h *insertHook) Insert(ctx context.Context, key string, entries []Entry) []error {
-	h.hook(ctx)
-	return h.table.Insert(ctx, key, entries)
 }

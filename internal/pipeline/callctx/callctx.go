@@ -19,6 +19,8 @@ var Jitter = rand.Float64
 type CallProgress interface {
 	// Submitted says how the inputs of the call were submitted.
 	Submitted() Submitted
+	// SubmittedInputs returns a slice of the inputs as they were submitted. It is empty once their callers have been answered.
+	SubmittedInputs() any
 	// HasRead reports that the first read of the call has succeeded.
 	HasRead()
 	// ReadRecovered reports that a read has succeeded after the previous attempt's read had failed.

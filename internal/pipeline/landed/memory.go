@@ -9,14 +9,14 @@ type Memory[I, S, O any] struct {
 	IsRejection func(out O) bool
 
 	// WithProof returns next such that its write leaves a [Proof]. If next has noted a rejection, it must be written
-	// although no input may have changed it.
-	WithProof func(next S) (_ S, mustWrite bool)
+	// even if no input has changed it.
+	WithProof func(next S, changed bool) (_ S, mustWrite bool)
 
 	// MayHaveForgotten reports whether the store may have gone from read to next, although now has no proof of that.
 	MayHaveForgotten func(read, next, now S) bool
 
-	// IsEvictable reports whether read has the input as a duplicate that a later write can make it forget. It may be nil.
-	IsEvictable func(read S, input I) bool
+	// InWindow reports whether read has the input as a duplicate. It is nil unless a later write can make it forget that.
+	InWindow func(read S, input I) bool
 }
 
 // StepFunc is the Step of a fold.

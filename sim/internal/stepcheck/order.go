@@ -28,19 +28,21 @@ func (h *history[S, I, Row]) memory() *landed.Memory[int, paired, answers] {
 		return nil
 	}
 
-	return &landed.Memory[int, paired, answers]{
+	memory := &landed.Memory[int, paired, answers]{
 		IsRejection: func(a answers) bool { return a.got.rejection != nil },
-		WithProof: func(next paired) (_ paired, mustWrite bool) {
-			next.record, mustWrite = own.WithProof(h.recordOf(next))
+		WithProof: func(next paired, changed bool) (_ paired, mustWrite bool) {
+			next.record, mustWrite = own.WithProof(h.recordOf(next), changed)
 			return next, mustWrite
 		},
 		MayHaveForgotten: func(read, next, now paired) bool {
 			return own.MayHaveForgotten(h.recordOf(read), h.recordOf(next), h.recordOf(now))
 		},
-		IsEvictable: func(read paired, n int) bool {
-			return own.IsEvictable != nil && own.IsEvictable(h.recordOf(read), h.model.inputs[n].value)
-		},
 	}
+
+	if own.InWindow != nil {
+		memory.InWindow = func(read paired, n int) bool { return own.InWindow(h.recordOf(read), h.model.inputs[n].value) }
+	}
+	return memory
 }
 
 // callOrder follows the commits of one call.
