@@ -2,8 +2,10 @@ package etcd
 
 import (
 	"context"
+	"errors"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/goferry/goferry/internal/stable/rowstore"
@@ -27,7 +29,7 @@ func (e engine) ReadKey(ctx context.Context, key string) (record []byte, rows []
 	held := firstPage.Kvs
 	for from := pageAfter(firstPage, below); from != ""; {
 		var some []*mvccpb.KeyValue
-		some, from, err = e.page(ctx, below, from)
+		some, from, err = e.pageAt(ctx, below, from, answer.Header.Revision)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -36,6 +38,16 @@ func (e engine) ReadKey(ctx context.Context, key string) (record []byte, rows []
 
 	sortOldestFirst(held)
 	return record, e.rowsUpTo(key, held, answer.Header.Revision), nil
+}
+
+// pageAt returns a page as it was at a past revision, so that an expiry between two pages leaves no gaps in the rows. If
+// that revision has been compacted away, it returns the page as it is now.
+func (e engine) pageAt(ctx context.Context, below, from string, revision int64) (some []*mvccpb.KeyValue, next string, err error) {
+	some, next, err = e.page(ctx, below, from, clientv3.WithRev(revision))
+	if errors.Is(err, rpctypes.ErrCompacted) {
+		return e.page(ctx, below, from)
+	}
+	return some, next, err
 }
 
 // rowsUpTo returns the rows in held that were created at or before a past revision. Later rows may have gaps between them, because the
