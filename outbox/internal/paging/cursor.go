@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/goferry/goferry/backends"
 )
@@ -35,7 +36,19 @@ type form byte
 const (
 	formSeq       form = 1
 	formLandmarks form = 2
+	formBookmark  form = 3
 )
+
+// count returns how many numbers a cursor of this form has.
+func (f form) count() int {
+	switch f {
+	case formLandmarks:
+		return landmarkCount
+	case formBookmark:
+		return bookmarkCount
+	}
+	return 1
+}
 
 var cursorEncoding = base64.RawURLEncoding.Strict()
 
@@ -54,8 +67,8 @@ func (q Query) checksum(content []byte) []byte {
 	return sum[:checksumBytes]
 }
 
-// parse checks q, and returns the numbers of its cursor, which must have this form and count. The first page has none.
-func (q Query) parse(f form, count int) ([]uint64, error) {
+// parse checks q, and returns the numbers of its cursor, which must have one of these forms. The first page has none.
+func (q Query) parse(forms ...form) ([]uint64, error) {
 	switch {
 	case q.Size < 1 || q.Size > MaxSize:
 		return nil, q.invalid(fmt.Sprintf("the size of a page must be 1 to %d, and is %d", MaxSize, q.Size))
@@ -75,11 +88,13 @@ func (q Query) parse(f form, count int) ([]uint64, error) {
 	if !bytes.Equal(checksum, q.checksum(content)) {
 		return nil, q.malformed()
 	}
-	if form(content[0]) != f || len(content) != 1+8*count {
+
+	f := form(content[0])
+	if !slices.Contains(forms, f) || len(content) != 1+8*f.count() {
 		return nil, q.invalid("the cursor is from another kind of store")
 	}
 
-	numbers := make([]uint64, count)
+	numbers := make([]uint64, f.count())
 	for i := range numbers {
 		numbers[i] = binary.BigEndian.Uint64(content[1+8*i:])
 	}

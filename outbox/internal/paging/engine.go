@@ -2,7 +2,6 @@ package paging
 
 import (
 	"context"
-	"math"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -16,7 +15,7 @@ func OfEngine(ctx context.Context, engine durable.Engine, q Query) (page []durab
 		return nil, "", err
 	}
 	if pager, ok := durable.As[rowstore.Pager](engine); ok {
-		return bySeq(ctx, pager, q)
+		return numbered{q, pager}.page(ctx)
 	}
 
 	readAll := func() ([]durable.StoredRow, error) {
@@ -24,38 +23,4 @@ func OfEngine(ctx context.Context, engine durable.Engine, q Query) (page []durab
 		return rows, enginecall.Error(ctx, "rows", q.Key, err)
 	}
 	return OfAll(q, readAll, func(row durable.StoredRow) string { return row.ID })
-}
-
-// bySeq lets the database select the page. Its cursor has the first Seq that the next page may have.
-func bySeq(ctx context.Context, pager rowstore.Pager, q Query) (page []durable.StoredRow, next string, err error) {
-	start, err := q.parse(formSeq, 1)
-	if err != nil {
-		return nil, "", err
-	}
-
-	// One more row tells whether there is another page.
-	wanted := rowstore.Range{From: 1, To: math.MaxInt64, NewestFirst: q.NewestFirst, Limit: q.Size + 1}
-	switch {
-	case start == nil:
-	case int64(start[0]) < 1:
-		return nil, "", q.malformed()
-	case q.NewestFirst:
-		wanted.To = int64(start[0])
-	default:
-		wanted.From = int64(start[0])
-	}
-
-	rows, err := pager.PageRows(ctx, q.Key, wanted)
-	if err != nil {
-		return nil, "", enginecall.Error(ctx, "rows", q.Key, err)
-	}
-	if len(rows) > q.Size {
-		next = q.cursor(formSeq, uint64(rows[q.Size].Seq))
-		rows = rows[:q.Size]
-	}
-
-	for _, row := range rows {
-		page = append(page, durable.StoredRow{ID: row.ID, Body: row.Body})
-	}
-	return page, next, nil
 }

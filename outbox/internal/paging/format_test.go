@@ -3,6 +3,7 @@ package paging_test
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/backends/durable"
@@ -44,7 +45,7 @@ func (numberedEngine) PageRows(_ context.Context, _ string, wanted rowstore.Rang
 	return rows[:min(len(rows), wanted.Limit)], nil
 }
 
-// Release 0.14 has given these cursors to clients. Never change them.
+// Releases have given these cursors to clients. Never change them.
 func TestReleasedCursors(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -54,6 +55,8 @@ func TestReleasedCursors(t *testing.T) {
 	}{
 		{numberedEngine{}, false, "fghij", "AQAAAAAAAAJYpVcmAWPK9to"},
 		{numberedEngine{}, true, "gfedc", "AQAAAAAAAAK8iXAAnNAf1aI"},
+		{numberedEngine{}, false, "fghij", "AwAAAAAAAADIAAAAAAAABLCsrIbA5gnKkD4j6BYAOVlKLn0sA6lQeuIYrD5zQ_AWiT95u3tDWwUyJS8QyDYQ68rNCqmFYUe2xaqpQCZk8aQf3n0bchoeBjI-S26v-xRXxQ"},
+		{numberedEngine{}, true, "gfedc", "AwAAAAAAAARMAAAAAAAABLCsrIbA5gnKkIJUwympKFD2GJ9AA0vnoZnefRtyGh4GMqqpQCZk8aQfzQqphWFHtsUlLxDINhDryj95u3tDWwUyGKw-c0PwFonGL_x8gzNoeg"},
 		{plainEngine{}, false, "fghij", "AsqXgRLKG73KPiPoFgA5WUoufSwDqVB64hisPnND8BaJP3m7e0NbBTIlLxDINhDrys0KqYVhR7bFqqlAJmTxpB_efRtyGh4GMqyshsDmCcqQ54A8OMZ9Swo"},
 		{plainEngine{}, true, "gfedc", "AsqXgRLKG73KGKw-c0PwFok_ebt7Q1sFMiUvEMg2EOvKzQqphWFHtsWqqUAmZPGkH959G3IaHgYyGJ9AA0vnoZmCVMMpqShQ9qyshsDmCcqQmysPnbBN-8U"},
 	}
@@ -61,7 +64,9 @@ func TestReleasedCursors(t *testing.T) {
 		query := paging.Query{Key: "k", Size: 5, NewestFirst: test.newestFirst}
 		_, next, err := paging.OfEngine(t.Context(), test.engine, query)
 		assert.Must(t, err)
-		assert.Equal(t, next, test.cursor)
+		if isForm1 := strings.HasPrefix(test.cursor, "AQ"); !isForm1 { // That form is only read.
+			assert.Equal(t, next, test.cursor)
+		}
 
 		query.Cursor = test.cursor
 		page, _, err := paging.OfEngine(t.Context(), test.engine, query)

@@ -11,7 +11,7 @@ import (
 
 // OfAll returns a page of the rows that readAll returns, oldest first, and the cursor of the next page, or "" if there is none.
 func OfAll[Row any](q Query, readAll func() ([]Row, error), id func(Row) string) (page []Row, next string, err error) {
-	start, err := q.parse(formLandmarks, landmarkCount)
+	start, err := q.parse(formLandmarks)
 	if err != nil {
 		return nil, "", err
 	}
@@ -90,21 +90,34 @@ func (l landmarks) locate(rows []uint64) (boundary int, found bool) {
 	oldest, newest := l[0], l[landmarkCount-1]
 	older, newer := l[1:1+neighbours], l[1+neighbours:landmarkCount-1]
 
-	// Whatever follows the newest row has been written since, even if it has the ID of a landmark.
-	if i := slices.Index(rows, newest); i >= 0 {
-		rows = rows[:i+1]
-	}
-
-	// The neighbours that remain are still adjacent, and come before any that were written again.
-	boundary = slices.IndexFunc(rows, func(row uint64) bool { return slices.Contains(older, row) || slices.Contains(newer, row) })
+	rows = upTo(rows, newest)
+	boundary, found = findBoundary(rows, older, newer)
 	switch {
-	case boundary >= 0:
+	case found:
+		return boundary, true
 	case len(rows) == 0 || rows[0] != oldest:
 		// Expiry and deletion remove a row only with all older ones, so every row that is left is on the newer side.
 		return 0, true
 	default:
 		// Without the newest row, the key has lost its end, or was emptied and begins with the same ID again.
 		return len(rows), !slices.Contains(rows, newest)
+	}
+}
+
+// upTo omits the rows that follow newest. They have been written since, even if they have the ID of a landmark.
+func upTo(rows []uint64, newest uint64) []uint64 {
+	if i := slices.Index(rows, newest); i >= 0 {
+		rows = rows[:i+1]
+	}
+	return rows
+}
+
+// findBoundary returns the index of the first row after the boundary between older and newer, if one of these remains.
+func findBoundary(rows, older, newer []uint64) (boundary int, found bool) {
+	// The neighbours that remain are still adjacent, and come before any that were written again.
+	boundary = slices.IndexFunc(rows, func(row uint64) bool { return slices.Contains(older, row) || slices.Contains(newer, row) })
+	if boundary < 0 {
+		return 0, false
 	}
 
 	for boundary < len(rows) && slices.Contains(older, rows[boundary]) {
