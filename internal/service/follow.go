@@ -22,25 +22,24 @@ func (s *Service) Follow(ctx context.Context, key string, next int64, yield func
 	committed, leave := s.followers.Join(key)
 	defer leave()
 
-	var last envelope.Row // the row that was yielded last, if any; its offset is next-1
+	var last envelope.Row // the row at next-1, once it has been read
 	for {
-		// Read the last yielded row again, to notice if the log was purged: see wasPurged.
-		hasLast := last.Entry != nil
+		// Read the row before next too, to notice if the log was purged.
 		from := next
-		if hasLast {
+		if next > 0 {
 			from--
 		}
 		rows, err := s.History(ctx, key, from, followPageSize)
 		if err != nil {
 			return err
 		}
-		if hasLast && wasPurged(last, rows) {
+		if s.wasPurged(next, last, rows) {
 			return fmt.Errorf("%w: cannot follow from offset %d, because the log was removed", ErrTrimmed, next)
 		}
 
 		for _, row := range rows {
-			// Skip the row that was read again.
 			if row.Pos < next {
+				last = row
 				continue
 			}
 			// Only a tombstone, the entry that Delete leaves, may follow a gap. A deletion supersedes the entries that
@@ -70,10 +69,16 @@ func (s *Service) Follow(ctx context.Context, key string, next int64, yield func
 	}
 }
 
-// wasPurged reports whether a log has been removed since the row in the parameter last was read from it. rows is a new
-// read from last.Pos on. After a purge the offsets start again, so the key's log is then too short, or has another
-// entry at that offset.
-func wasPurged(last envelope.Row, rows []envelope.Row) bool {
+// wasPurged reports whether a log has been removed since it reached the offset next. rows is a new read from the offset
+// before that on, and last is the row that an earlier read has found there, if any. After a purge the offsets start
+// again, so the key's log is then too short, or has another entry at that offset.
+func (s *Service) wasPurged(next int64, last envelope.Row, rows []envelope.Row) bool {
+	if last.Entry == nil {
+		// The caller may be waiting for a future offset. But where keys are removed, that cannot be told from an offset
+		// of an earlier life, and waiting would skip the start of the next one.
+		beyondEnd := next > 0 && len(rows) == 0
+		return beyondEnd && s.model.Finished != nil
+	}
 	if len(rows) == 0 {
 		return true
 	}

@@ -254,6 +254,7 @@ func TestFollowNoticesThatItsLogWasRemoved(t *testing.T) {
 			b := db.open()
 			b.submitAll(deposits("a", "1", "2"))
 			f := b.follow(db.Context(), 0)
+			atEnd := b.follow(db.Context(), 2)
 
 			db.purge("a")
 			sleep(test.later)
@@ -262,8 +263,28 @@ func TestFollowNoticesThatItsLogWasRemoved(t *testing.T) {
 
 			assert.EqualSlices(db, f.got(), []int64{0, 1})
 			assert.Equal(db, len(f.done), 1)
+			assert.Equal(db, len(atEnd.got()), 0)
 			b.close()
 			assert.ErrorContains(db, <-f.done, "the log was removed")
+			assert.ErrorContains(db, <-atEnd.done, "the log was removed")
 		})
 	}
+}
+
+func TestFollowWaitsForAFutureOffsetUnlessKeysAreRemoved(t *testing.T) {
+	run(t, func(db *database) {
+		b := db.open()
+		waiting := b.follow(db.Context(), 2)
+		b.submitAll(deposits("a", numbers(3)...))
+		sleep(0)
+		assert.EqualSlices(db, waiting.got(), []int64{2})
+
+		b = db.open(removing)
+		atEnd, beyond := b.follow(db.Context(), 3), b.follow(db.Context(), 4)
+		b.apply("a", change{Add: 1})
+		assert.EqualSlices(db, atEnd.got(), []int64{3})
+
+		b.close()
+		assert.ErrorIs(db, <-beyond.done, service.ErrTrimmed)
+	})
 }

@@ -21,8 +21,7 @@ func watchState[S, C, E any](ctx context.Context, s *goferry.Service[S, C, E], k
 		return err
 	}
 
-	// Starting at the last entry lets Follow notice if the key is removed.
-	for entry, err := range s.Follow(ctx, key, max(next-1, 0)) {
+	for entry, err := range s.Follow(ctx, key, next) {
 		if err != nil {
 			return err
 		}
