@@ -41,7 +41,7 @@ func TestOpenRefusesAnInvalidDefinition(t *testing.T) {
 			{withViews(new(inbox).awaited("goferry:table")), "reserved prefix"},
 			{withViews(service.View{Name: "table"}), `the view "table" is nil`},
 			{withViews(mail, routeTo(bankName, "mail")), `two views are named "mail"`},
-			{withViews(since(wholeHistory, new(inbox).awaited("table"))), "cannot have Since"},
+			{withViews(since(time.Unix(1, 0), new(inbox).awaited("table"))), "cannot have Since"},
 			{withViews(since(time.Time{}, mail)), "zero time"},
 			{withViews(withConcurrency(-1, mail)), "negative Concurrency"},
 			{withViews(withConcurrency(1, new(inbox).awaited("table"))), "cannot have Concurrency"},

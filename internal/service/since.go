@@ -21,11 +21,12 @@ import (
 // always a prefix of the log. See internal/service/DESIGN.md#the-start-of-a-view.
 type starts map[string]int64
 
-// startsOf returns the starts that the definition gives to views.
+// startsOf returns the starts that the definition gives to views. A view that Submit waits for has none, not even the
+// stored one of an earlier subscription with its name.
 func startsOf(views []View) starts {
 	s := starts{}
 	for _, view := range views {
-		if view.Since != nil {
+		if view.Since != nil && !view.isWaitedFor() {
 			s[view.checkpointName()] = view.Since.UnixMicro()
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/stable/erase"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -182,46 +183,44 @@ func TestABatchSubscriptionGetsTheRowsOfAllKeys(t *testing.T) {
 	})
 }
 
-func TestAViewThatIsAddedAfterATrimWarnsOnce(t *testing.T) {
+func TestAViewThatIsAddedAfterATrimFailsUnlessItHasSince(t *testing.T) {
 	for name, test := range map[string]struct {
 		prepare func(b bank, key string)
 		since   *time.Time
-		want    int
+		want    string
 	}{
-		"untrimmed":  {func(bank, string) {}, nil, 0},
-		"trimmed":    {func(b bank, key string) { b.trim(key, 1) }, nil, 1},
-		"with Since": {func(b bank, key string) { b.trim(key, 1) }, &wholeHistory, 0},
-		"deleted":    {bank.delete, nil, 0},
+		"untrimmed":  {func(bank, string) {}, nil, "a0 a1 a2"},
+		"trimmed":    {func(b bank, key string) { b.trim(key, 1) }, nil, ""},
+		"with Since": {func(b bank, key string) { b.trim(key, 1) }, &wholeHistory, "a1 a2"},
+		"deleted":    {bank.delete, nil, "a2 a3"},
 	} {
-		runCase(t, name, func(db *database) {
-			b := db.open()
-			for _, key := range []string{"a", "b"} {
-				b.submitAll(deposits(key, "1", "2"))
-				test.prepare(b, key)
-			}
+		for kind, newView := range map[string]func(*inbox, string) service.View{"subscription": (*inbox).subscription, "awaited": (*inbox).awaited} {
+			runCase(t, name+"/"+kind, func(db *database) {
+				b := db.open()
+				b.submitAll(deposits("a", "1", "2"))
+				test.prepare(b, "a")
 
-			view := new(inbox).subscription("mail")
-			view.Since = test.since
-			b = db.open(withViews(view))
-			assert.Must(db, b.WaitIdle(db.Context()))
+				var seen inbox
+				view := newView(&seen, "mail")
+				view.Since = test.since
+				b = db.open(withViews(view))
+				b.apply("a", change{Add: 1})
+				sleep(2 * time.Minute)
 
-			b.apply("a", change{Add: 1})
-			assert.Equal(db, db.logged("added after a trim"), test.want)
-		})
+				assert.Equal(db, seen.got(), test.want)
+				assert.Equal(db, b.Health(db.Context(), time.Minute) != nil, test.want == "")
+			})
+		}
 	}
 }
 
-func TestTheWarningAboutATrimNamesTheViewTheKeyAndTheTrimmedEntries(t *testing.T) {
+// A stored start would be that of any earlier subscription with the same name, and make the view skip entries.
+func TestAnAwaitedViewHasNoStoredStart(t *testing.T) {
 	run(t, func(db *database) {
-		b := db.open()
-		b.submitAll(deposits("a", numbers(3)...))
-		b.trim("a", 2)
+		db.open(withViews(since(wholeHistory, new(inbox).awaited("table"))))
 
-		b = db.open(withViews(new(inbox).subscription("mail")))
-		assert.Must(db, b.WaitIdle(db.Context()))
-
-		assert.Equal(db, db.logged(`level=WARN msg="goferry: the view was added after a trim`), 1)
-		assert.Equal(db, db.logged("service=bank view=mail key=a trimmed=2"), 1)
+		start := assert.Value(db.Kind(erase.StartsOf(bankName)).ReadLog(db.Context(), erase.StartPrefix+"table", nil))
+		assert.Equal(db, start.Len, 0)
 	})
 }
 

@@ -1,11 +1,10 @@
 package servicetest
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -101,40 +100,41 @@ func slowClocks(s scene) {
 	s.wantMails(slow, 6)
 }
 
-// warnings counts the lines of a logger.
-type warnings struct{ atomic.Int64 }
-
-func (w *warnings) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("added after a trim")) {
-		w.Add(1)
-	}
-	return len(line), nil
-}
-
-// Law IncompleteViews: a view that lacks trimmed entries is reported, and one that is built from the
+// Law IncompleteViews: a view that would lack trimmed entries fails until it has Since, and one that is built from the
 // states is complete.
 func viewAfterTrim(s scene) {
-	warningsOf := func(view goferry.View[add]) int64 {
-		d, w := counter(view), &warnings{}
-		d.Logger = slog.New(slog.NewTextHandler(w, nil))
-		added := open(s, d)
+	var delivered atomic.Int64
+	count := func(_ context.Context, entries []entry) error {
+		delivered.Add(int64(len(entries)))
+		return nil
+	}
+	complete := func(view goferry.View[add]) {
+		added := open(s, counter(view))
 		s.settle(added)
 		assert.Must(s, added.Close(s.Context()))
-		return w.Load()
 	}
-	ignore := func(context.Context, []entry) error { return nil }
+
 	old := open(s, counter())
 	for i := range 9 {
 		s.submit(old, []string{"a", "b", "deleted"}[i%3], fmt.Sprint(i), add{N: 1}, nil)
 	}
 	assert.Must(s, old.Delete(s.Context(), "deleted"))
-	assert.DeepEqual(s, warningsOf(goferry.AwaitedView("complete", ignore)), 0)
+	complete(goferry.AwaitedView("complete", count))
+	assert.Equal(s, delivered.Swap(0), 7)
+
 	for _, key := range []string{"a", "b"} {
 		_, err := old.Trim(s.Context(), key, goferry.End)
 		assert.Must(s, err)
 	}
-	assert.DeepEqual(s, warningsOf(goferry.AwaitedView("awaited", ignore)), 1)
-	assert.DeepEqual(s, warningsOf(goferry.BatchSubscription("batch", ignore)), 1)
+	for name, view := range map[string]goferry.View[add]{"awaited": goferry.AwaitedView("awaited", count), "batch": goferry.BatchSubscription("batch", count)} {
+		added := open(s, counter(view))
+		s.await("the stalls", func() bool { return s.lacksHistory("a", name) && s.lacksHistory("b", name) && delivered.Load() > 0 })
+		assert.Must(s, added.Close(s.Context()))
+		assert.Equal(s, delivered.Load(), 1) // The tombstone.
+
+		complete(view.Since(time.Unix(0, 0)))
+		assert.Equal(s, delivered.Swap(0), 3)
+	}
 
 	var total atomic.Int64
 	var rows sync.Map
@@ -151,7 +151,15 @@ func viewAfterTrim(s scene) {
 		}
 		return save(ctx, e.Key, balance, next) // An upsert that keeps a row with a higher next.
 	}).Since(time.Unix(0, 0))
-	assert.DeepEqual(s, []int64{warningsOf(balances), total.Load()}, []int64{0, 6})
+	complete(balances)
+	assert.Equal(s, total.Load(), 6)
+}
+
+// lacksHistory reports whether the checkpoint of view says that it was added after a trim of key.
+func (s scene) lacksHistory(key, view string) bool {
+	log := assert.Value(service.OpenStorage(s.db, "counter").Store.Read(s.Context(), key))
+	mark, _ := log.Mark(view)
+	return strings.Contains(mark.Stall, "after a trim")
 }
 
 // broker is the destination of a batch subscription.

@@ -39,7 +39,7 @@ func revenueView(db *sql.DB, name string) goferry.View[Paid] {
 		return saveOrderOnce(ctx, db, name, entry, state)
 	}
 
-	// Since says that the view can do without trimmed entries, so adding it after a trim logs no warning.
+	// Since says that the view can do without trimmed entries, so it may be added after a trim.
 	return goferry.Subscription(name, handle).Since(time.Unix(0, 0))
 }
 
