@@ -30,6 +30,8 @@ func parseSettings(args []string, getenv func(string) string) (settings, error) 
 	}
 
 	switch {
+	case flags.NArg() > 0:
+		return settings{}, errors.New("every argument must be a flag: see -h")
 	case s.endpoint == "" || s.region == "":
 		return settings{}, errors.New("-endpoint and -region are required; go doc shows how to run on an emulator")
 	case !s.credentials.HasKeys():

@@ -50,6 +50,11 @@ var (
 
 func main() {
 	flag.Parse()
+	if flag.NArg() > 0 {
+		slog.Error("every argument must be a flag: see -h")
+		os.Exit(2)
+	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx); err != nil {

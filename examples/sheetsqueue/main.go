@@ -32,6 +32,10 @@ func main() {
 	orders := flag.Int("orders", 40, "orders that each process writes")
 	timeout := flag.Duration("timeout", 10*time.Minute, "the time limit of the command")
 	flag.Parse()
+	if flag.NArg() > 0 {
+		log.Fatal("every argument must be a flag: see -h")
+	}
+
 	log.SetFlags(0)
 	ctx, cancel := context.WithTimeout(context.Background(), *timeout)
 	defer cancel()

@@ -35,6 +35,10 @@ func main() {
 	listen := flag.String("listen", "localhost:8080", "`address` to listen on")
 	store := flag.String("store", "sqlite:wallets.db", "the `database`: "+stores)
 	flag.Parse()
+	if flag.NArg() > 0 {
+		log.Fatal("every argument must be a flag: see -h")
+	}
+
 	if err := run(*listen, *store); err != nil {
 		log.Fatal(err)
 	}

@@ -33,6 +33,9 @@ func main() {
 	listen := flag.String("listen", "localhost:8080", "the `address` to listen on")
 	store := flag.String("store", "", "the `URL` of the database, instead of DATABASE_URL")
 	flag.Parse()
+	if flag.NArg() > 0 {
+		log.Fatal("every argument must be a flag: see -h")
+	}
 
 	listener, err := net.Listen("tcp", *listen)
 	if err != nil {
