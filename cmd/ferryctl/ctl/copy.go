@@ -20,9 +20,10 @@ func copyCommands() []*cli.Command {
 		Name: "copy", Usage: "copy a store, also to a different database", ArgsUsage: "FROM TO",
 		Description: "TO is created if it does not exist. Records, logs, markers and views are copied, and compared afterwards.\n" +
 			"Run it again to resume after an interruption, or to copy newer writes.\n" +
-			"Never run it again once TO is in use: it would overwrite new data.",
-		Flags: []cli.Flag{jsonFlag, kindFlag,
+			"It refuses a TO to which anything else has written.",
+		Flags: []cli.Flag{jsonFlag(), kindFlag(),
 			&cli.BoolFlag{Name: "delete", Usage: "remove the keys, views and kinds that only TO has, and replace logs that have diverged"},
+			&cli.BoolFlag{Name: "force", Usage: "overwrite TO although something else has written to it, and lose those writes"},
 			&cli.BoolFlag{Name: "quick", Usage: "do not compare log entries that TO already has"},
 			&cli.StringSliceFlag{Name: "remake", Usage: "reset the checkpoints of this `VIEW` in TO, so that sweepers backfill it; repeatable"},
 		},
@@ -98,7 +99,7 @@ func copyKinds(ctx context.Context, from *session, to *stores.Store, kinds []str
 	meter := newMeter("copied")
 	defer meter.end()
 	out := &copyJSON{Differs: []differJSON{}, Incomplete: []incompleteJSON{}, Removed: removed}
-	var copies []*copying.Copy
+	var copies []*copying.Guarded
 	for _, kind := range kinds {
 		c := &copying.Copy{
 			From: from.Store.Kind(kind), To: to.Kind(kind),
@@ -107,10 +108,11 @@ func copyKinds(ctx context.Context, from *session, to *stores.Store, kinds []str
 			Differs: func(key string, why error) { out.add(kind, key, why) },
 			Trimmed: func(view string, entries int64) { out.addTrimmed(kind, view, entries) },
 		}
-		if err := c.Check(ctx); err != nil {
+		guarded := &copying.Guarded{Copy: c, Receipts: to.Kind(stores.ReceiptsKind), Kind: kind, Force: from.Bool("force")}
+		if err := guarded.Check(ctx); err != nil {
 			return explain(kind, err)
 		}
-		copies = append(copies, c)
+		copies = append(copies, guarded)
 	}
 	out.Keys = meter.total
 	for i, c := range copies {
@@ -155,6 +157,9 @@ func explain(kind string, err error) error {
 	switch {
 	case errors.Is(err, copying.ErrNoLogs):
 		return fmt.Errorf("%s has logs, and %w: name the other kinds with -kind", kind, err)
+	case errors.Is(err, copying.ErrInUse):
+		return fmt.Errorf("nothing was copied: in %s, %w. It may be in use, or FROM and TO may be swapped.\n"+
+			"To lose those writes, as after a rehearsal, empty the tables of your views in TO, and copy once with -force and -delete", kind, err)
 	case errors.Is(err, copying.ErrForeign):
 		return fmt.Errorf("the target has the key %w in %s: it is not a copy, or the key was deleted since; -delete removes such keys", err, kind)
 	}

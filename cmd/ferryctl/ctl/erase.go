@@ -28,14 +28,14 @@ func eraseCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "delete", Usage: "erase the state and the entries of a service's key", ArgsUsage: "STORE KEY",
 		Description: "It refuses while a view or a message of the key is pending. The key's name and IDs stay until -purge.",
-		Flags: []cli.Flag{kindFlag, force(),
+		Flags: []cli.Flag{kindFlag(), force(),
 			&cli.BoolFlag{Name: "purge", Usage: "remove the name and IDs of a key that is already deleted"},
 		},
 		Action: on(deleteKey),
 	}, {
 		Name: "trim", Usage: "erase the entries of a service's key below an offset", ArgsUsage: "STORE KEY OFFSET",
 		Description: "The state, the IDs and the last entry stay. It stops at an entry that a view still needs.",
-		Flags: []cli.Flag{kindFlag, force(),
+		Flags: []cli.Flag{kindFlag(), force(),
 			&cli.IntFlag{Name: "state-version", Usage: "the Definition.Version `N` of the running service; required", HideDefault: true},
 		},
 		Action: on(trimKey),
@@ -43,7 +43,7 @@ func eraseCommands() []*cli.Command {
 		Name: "drop", Usage: "delete the checkpoints of a view that no process has any more", ArgsUsage: "STORE VIEW",
 		Description: "It refuses, even with -force, while a route has stored commands to deliver.\n" +
 			"The view's own rows stay. A process that still has the view registers it again, and delivers the whole history, unless it is a route.",
-		Flags:  []cli.Flag{kindFlag, force()},
+		Flags:  []cli.Flag{kindFlag(), force()},
 		Action: on(dropView),
 	}}
 }

@@ -17,14 +17,14 @@ import (
 func inspectCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "inspect", Usage: "print a key's sizes, checkpoints and failures, without payloads", ArgsUsage: "STORE KEY",
-		Flags:  []cli.Flag{jsonFlag, kindFlag, limitFlag},
+		Flags:  []cli.Flag{jsonFlag(), kindFlag(), limitFlag()},
 		Action: on(inspect),
 	}, {
 		Name: "show", Usage: "print the state, latest entries and undelivered commands of a service's key, or a record and its rows, with payloads", ArgsUsage: "STORE KEY",
-		Flags: []cli.Flag{jsonFlag, kindFlag, limitFlag}, Action: on(show),
+		Flags: []cli.Flag{jsonFlag(), kindFlag(), limitFlag()}, Action: on(show),
 	}, {
 		Name: "timers", Usage: "list the timers that have not fired, or those from or to a key, with payloads", ArgsUsage: "STORE [KEY]...",
-		Flags: []cli.Flag{jsonFlag, kindFlag, limitFlag}, Action: on(timers),
+		Flags: []cli.Flag{jsonFlag(), kindFlag(), limitFlag()}, Action: on(timers),
 	}}
 }
 

@@ -19,16 +19,18 @@ import (
 func keysCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "pending", Usage: "list pending keys and why their views lag", ArgsUsage: "STORE",
-		Flags:  []cli.Flag{jsonFlag, kindFlag, limitFlag},
+		Flags:  []cli.Flag{jsonFlag(), kindFlag(), limitFlag()},
 		Action: on(func(ctx context.Context, s *session) error { return s.listKeys(ctx, false) }),
 	}, {
 		Name: "parked", Usage: "list parked keys and their errors; exit with status 1 if there are any", ArgsUsage: "STORE",
-		Flags:  []cli.Flag{jsonFlag, kindFlag, limitFlag},
+		Flags:  []cli.Flag{jsonFlag(), kindFlag(), limitFlag()},
 		Action: on(func(ctx context.Context, s *session) error { return s.listKeys(ctx, true) }),
 	}}
 }
 
-var limitFlag = &cli.IntFlag{Name: "limit", Usage: "list at most `N`; 0 for all", Value: 100}
+func limitFlag() cli.Flag {
+	return &cli.IntFlag{Name: "limit", Usage: "list at most `N`; 0 for all", Value: 100}
+}
 
 // keysJSON is what pending -json and parked -json print.
 type keysJSON struct {

@@ -16,7 +16,7 @@ import (
 func listCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "keys", Usage: "list the keys of a service, or of other logs or records, that are not deleted", ArgsUsage: "STORE",
-		Flags: []cli.Flag{jsonFlag, kindFlag, limitFlag, quotedFlag,
+		Flags: []cli.Flag{jsonFlag(), kindFlag(), limitFlag(), quotedFlag(),
 			&cli.StringFlag{Name: "prefix", Usage: "only keys that start with `TEXT`"},
 			&cli.StringFlag{Name: "after", Usage: "continue after this `KEY`, the last of the previous page"},
 		},
@@ -35,9 +35,7 @@ type pageJSON struct {
 
 func listServiceKeys(ctx context.Context, s *session) error {
 	limit := min(s.Int("limit"), math.MaxInt-1)
-	if limit < 0 {
-		return usagef("-limit is negative")
-	} else if limit == 0 {
+	if limit == 0 {
 		limit = math.MaxInt - 1
 	}
 

@@ -20,7 +20,9 @@ import (
 
 // quotedFlag has to be explicit, because the printed form of one key is also a valid other key. If ferryctl guessed, a
 // script that deletes the key `"ann"` could delete ann.
-var quotedFlag = &cli.BoolFlag{Name: "quoted", Usage: "keys are given as ferryctl prints them, with their double quotes and escapes"}
+func quotedFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "quoted", Usage: "keys are given as ferryctl prints them, with their double quotes and escapes"}
+}
 
 // quoteKey returns the printed form of a key. Unlike failure.Quote it never cuts the key, which may become an argument.
 func quoteKey(key string) string { return strconv.Quote(key) }
@@ -132,9 +134,7 @@ var plainKey = regexp.MustCompile(`^\w[\w .,:@/+=-]*$`)
 
 // shellKey returns the arguments that name key in a command line which an operator may paste into a shell.
 func shellKey(key string) string {
-	endsFlags := key == "help" || key == "h" // The parser takes these for a subcommand, and reads no flags after them.
-
-	if plainKey.MatchString(key) && !endsFlags {
+	if plainKey.MatchString(key) {
 		return quoteKey(key)
 	}
 

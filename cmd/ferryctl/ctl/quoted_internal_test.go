@@ -50,7 +50,7 @@ func TestPrintedKeysAreArguments_RoundTrip(t *testing.T) {
 	}
 }
 
-// The commands share their flags, so the tests that run them in this process are not parallel.
+// The commands share the parser's help flag, so the tests that run them in this process are not parallel.
 func TestPrintedKeysAreArguments_PagesReachEveryKey(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "store.db")
 
@@ -111,7 +111,7 @@ func TestPrintedKeysAreArguments_AdviceCanBePasted(t *testing.T) {
 	t.Parallel()
 
 	assert.Equal(t, shellKey("ann@example.com"), `"ann@example.com"`)
-	assert.Equal(t, shellKey("help"), `-quoted '"help"'`)
+	assert.Equal(t, shellKey("help"), `"help"`)
 
 	for _, key := range hardKeys {
 		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf '%s' "+shellKey(key)).Output()

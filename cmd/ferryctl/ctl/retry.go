@@ -18,7 +18,7 @@ import (
 
 func retryCommands() []*cli.Command {
 	flags := func() []cli.Flag {
-		return []cli.Flag{kindFlag,
+		return []cli.Flag{kindFlag(),
 			&cli.StringFlag{Name: "view", Usage: "only this `VIEW` of logs"},
 			&cli.BoolFlag{Name: "all", Usage: "all keys"},
 		}
@@ -36,7 +36,7 @@ func retryCommands() []*cli.Command {
 		Name: "discard", Usage: "stop delivering a blocking, skipped or parked entry to one view", ArgsUsage: "STORE VIEW KEY OFFSET",
 		Description: "The log and the other views keep the entry. The inspect command lists the offsets.\n" +
 			"For a stuck message of a service, use reject: discard would lose it and its compensation.",
-		Flags:  []cli.Flag{kindFlag, &cli.BoolFlag{Name: "force", Usage: "discard even undelivered messages"}},
+		Flags:  []cli.Flag{kindFlag(), &cli.BoolFlag{Name: "force", Usage: "discard even undelivered messages"}},
 		Action: on(discard),
 	}, {
 		Name: "reject", Usage: "reject the stuck messages, routed commands or timer of a service's entry, so that the sender is compensated", ArgsUsage: "STORE [KEY OFFSET]",
@@ -44,7 +44,7 @@ func retryCommands() []*cli.Command {
 			"Each command is either applied or compensated, exactly once. It is safe to repeat the command with a KEY and an OFFSET.\n" +
 			"With -all, any failure rejects a command permanently. Never use it during an outage of the store,\n" +
 			"or while some processes lack the destination.",
-		Flags: []cli.Flag{kindFlag,
+		Flags: []cli.Flag{kindFlag(),
 			&cli.StringFlag{Name: "view", Value: stuck.View, Usage: "the stuck `VIEW`: also goferry:route:NAME or goferry:timers"},
 			&cli.BoolFlag{Name: "all", Usage: "have the running service try each command of the view's stuck keys once more, and permanently reject those that fail; never use it during an outage"},
 			&cli.StringFlag{Name: "reason", Value: "rejected by an operator", Usage: "the `TEXT` of the rejection that each receiver records"},

@@ -74,8 +74,6 @@ func showRecord(ctx context.Context, s *session) error {
 		return s.notFound("log")
 	case len(kinds) > 1:
 		return usagef("several kinds have a record %s: choose one of %s with -kind", quoteKey(s.args[0]), quotedList(kinds))
-	case s.Int("limit") < 0:
-		return usagef("-limit is negative")
 	}
 
 	out, err := s.readRecord(ctx, kinds[0])

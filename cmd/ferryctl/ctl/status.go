@@ -16,7 +16,7 @@ import (
 func statusCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "status", Usage: "report each view's pending keys and lag, and the lag of retention", ArgsUsage: "STORE",
-		Flags: []cli.Flag{jsonFlag, kindFlag,
+		Flags: []cli.Flag{jsonFlag(), kindFlag(),
 			&cli.DurationFlag{Name: "max-age", Usage: "exit with status 1 if a view's lag exceeds this"},
 		},
 		Action: on(status),

@@ -70,6 +70,10 @@ type sort struct {
 	// held reports whether the source has a key, and remove takes it from the target.
 	held   func(ctx context.Context, key string) (bool, error)
 	remove func(ctx context.Context, key string) error
+	// version and continued serve [Guarded]. version describes a key of the target, and continued reports whether the
+	// target has added to the source's history of it.
+	version   func(ctx context.Context, key string) (string, error)
+	continued func(ctx context.Context, key string) (bool, error)
 	// copier returns a function that compares a key on both sides and writes what differs. It
 	// reports whether there was nothing to write.
 	copier func(key string) func(context.Context) (same bool, err error)
@@ -91,6 +95,9 @@ func (c *Copy) sorts() []sort {
 		held:    c.hasRecord,
 		remove:  c.removeRecord,
 		copier:  c.record,
+
+		version:   c.recordVersion,
+		continued: c.hasLaterRows,
 	}}
 	from, ok := c.From.(durable.LogCopier)
 	if !ok && !c.Delete {
@@ -129,18 +136,22 @@ func (c *Copy) Check(ctx context.Context) error {
 
 // foreign calls do for the keys of the target that the source does not have.
 func (c *Copy) foreign(ctx context.Context, do func(ctx context.Context, s sort, key string) error) error {
-	for _, s := range c.sorts() {
+	return eachOfTarget(ctx, c.sorts(), func(ctx context.Context, s sort, key string) error {
+		held, err := s.held(ctx, key)
+		if err != nil || held {
+			return err
+		}
+		return do(ctx, s, key)
+	})
+}
+
+// eachOfTarget calls do for the keys that the target has of these sorts.
+func eachOfTarget(ctx context.Context, sorts []sort, do func(ctx context.Context, s sort, key string) error) error {
+	for _, s := range sorts {
 		if s.to == nil {
 			continue
 		}
-		err := each(ctx, s.to, func(ctx context.Context, key string) error {
-			held, err := s.held(ctx, key)
-			if err != nil || held {
-				return err
-			}
-			return do(ctx, s, key)
-		})
-		if err != nil {
+		if err := each(ctx, s.to, func(ctx context.Context, key string) error { return do(ctx, s, key) }); err != nil {
 			return err
 		}
 	}

@@ -35,6 +35,7 @@ func (c *logs) sort() sort {
 	if c.to != nil {
 		s.to, s.held, s.remove, s.copier = c.to.ListLogs, c.has, c.delete, c.log
 		s.prepare, s.finish = c.registerViews, c.registerRemade
+		s.version, s.continued = c.version, c.hasLaterEntries
 	}
 	return s
 }

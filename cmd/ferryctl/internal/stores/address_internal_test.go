@@ -3,6 +3,7 @@ package stores
 import (
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"strings"
 	"testing"
@@ -68,6 +69,20 @@ func TestHideAfterOpen(t *testing.T) {
 	for err, want := range tests {
 		if got := fmt.Sprint(store.Hide(err)); got[len(got)-len(want):] != want {
 			t.Errorf("got %q, want it to end with %q", got, want)
+		}
+	}
+}
+
+func TestAnEtcdAddressHasNoParameterWithoutEffect(t *testing.T) {
+	t.Parallel()
+
+	for _, address := range []string{"etcd://db?prefix=shop", "etcd://db?cacert=ca.pem", "etcds://db?ca=ca.pem"} {
+		parsed, err := url.Parse(address)
+		if err == nil {
+			_, _, err = etcdConfig(parsed)
+		}
+		if err == nil || !strings.Contains(err.Error(), "without effect") {
+			t.Errorf("%q: got %v, want a refusal", address, err)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
@@ -17,12 +18,15 @@ import (
 	"github.com/goferry/goferry/backends/sqlite"
 )
 
+// ReceiptsKind is the kind in which copy keeps its receipts. They describe only the store that has them.
+const ReceiptsKind = "goferry.copy"
+
 // Store is an open database.
 type Store struct {
 	Name string // For people: it has no password.
 	// Location is the same for two addresses of one store, as far as the addresses reveal that.
 	Location string
-	Kinds    func(context.Context) ([]string, error)
+	Kinds    func(context.Context) ([]string, error) // It omits ReceiptsKind.
 	Kind     func(name string) durable.Copier
 	Close    func() error
 	// Damage is why a program could not open the store, or nil. Such a store is open only for reading.
@@ -61,6 +65,7 @@ func Open(ctx context.Context, address string, create bool) (_ *Store, err error
 		return nil, hidden.hide(err)
 	}
 
+	store.Kinds = withoutReceipts(store.Kinds)
 	store.Pause = pauseFor(scheme)
 	store.secrets = hidden
 	store.Damage = hidden.hide(store.Damage)
@@ -69,6 +74,13 @@ func Open(ctx context.Context, address string, create bool) (_ *Store, err error
 	}
 
 	return store, nil
+}
+
+func withoutReceipts(list func(context.Context) ([]string, error)) func(context.Context) ([]string, error) {
+	return func(ctx context.Context) ([]string, error) {
+		kinds, err := list(ctx)
+		return slices.DeleteFunc(kinds, func(kind string) bool { return kind == ReceiptsKind }), err
+	}
 }
 
 func open(ctx context.Context, scheme, address string, create bool) (*Store, error) {
@@ -136,6 +148,14 @@ func openEtcd(ctx context.Context, address string, create bool) (*Store, error) 
 
 // etcdConfig takes the files for TLS from the parameters cacert, cert and key, as etcdctl has them.
 func etcdConfig(u *url.URL) (client clientv3.Config, config etcd.Config, err error) {
+	files := u.Query()
+	for name := range files {
+		if u.Scheme != "etcds" || !slices.Contains([]string{"cacert", "cert", "key"}, name) {
+			// The name may be a part of a password that was not escaped.
+			return client, config, errors.New("the etcd address has a parameter without effect: there are only cacert, cert and key, and they need etcds://")
+		}
+	}
+
 	client.Endpoints = strings.Split(u.Host, ",")
 	client.Username = u.User.Username()
 	client.Password, _ = u.User.Password()
@@ -143,7 +163,6 @@ func etcdConfig(u *url.URL) (client clientv3.Config, config etcd.Config, err err
 		config.Prefix = prefix + "/"
 	}
 	if u.Scheme == "etcds" {
-		files := u.Query()
 		info := transport.TLSInfo{TrustedCAFile: files.Get("cacert"), CertFile: files.Get("cert"), KeyFile: files.Get("key")}
 		client.TLS, err = info.ClientConfig()
 	}
