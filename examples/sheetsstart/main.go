@@ -21,9 +21,6 @@ type User struct {
 }
 
 func main() {
-	if len(os.Args) > 2 {
-		log.Fatal("the only argument is the ID of a spreadsheet")
-	}
 	if err := run(context.Background(), os.Args[1:]); err != nil {
 		log.Fatal(err)
 	}
