@@ -35,7 +35,7 @@ func TestOpenReportsMistakes(t *testing.T) {
 		`view "v" is nil`:               func(d *definition) { *d = bank(goferry.AwaitedView[Event]("v", nil)) },
 		"two views":                     func(d *definition) { *d = bank(inTx, goferry.Subscription("v", ignore)) },
 		"no transactions":               func(d *definition) { *d = bank(inTx) },
-		"not a subscription":            func(d *definition) { *d = bank(inTx.Since(time.Unix(0, 0))) },
+		"not a subscription":            func(d *definition) { *d = bank(inTx.Since(time.Unix(1, 0))) },
 		"the zero time":                 func(d *definition) { *d = bank(goferry.Subscription("v", ignore).Since(time.Time{})) },
 		`view "t" is nil`:               func(d *definition) { *d = bank(goferry.TxView[int, Event]("t", nil)) },
 		`view "s" is nil`:               func(d *definition) { *d = bank(goferry.Subscription[Event]("s", nil)) },
