@@ -177,7 +177,7 @@ func TestErrorsNameThePlace(t *testing.T) {
 func TestExportReadsBack(t *testing.T) {
 	t.Parallel()
 	cell := rapid.OneOf(
-		rapid.StringMatching(`'{0,2} ?(=1\+1|@a|-|TRUE|true|1\.10|1,300|1 300[.,]5|1\.234|007|12|1E\+21|\r\n|")`).AsAny(),
+		rapid.StringMatching(`'{0,2} ?(=1\+1|=A1|-f\(1,2\)|="a"|@a|-|TRUE|true|1\.10|1,300|1 300[.,]5|1\.234|007|12|1E\+21|\r\n|")`).AsAny(),
 		rapid.StringMatching(`[^\x00\x1f]{1,4}`).AsAny(), rapid.Float64().AsAny(), rapid.Bool().AsAny(), rapid.Just[any](nil))
 	rapid.Check(t, func(t *rapid.T) {
 		want, forExcel := rapid.SliceOfN(cell, 1, 3).Draw(t, "cells"), rapid.Bool().Draw(t, "forExcel")
@@ -260,6 +260,29 @@ func TestExcelGetsNoFormula(t *testing.T) {
 	got, err := csv.NewReader(&file).ReadAll()
 	if want := [][]string{{"\ufeff'=h"}, {"'=1+1"}, {"'\t@SUM(A1)"}, {"'+A1"}, {"'-A1"}, {"-1"}, {"'tis"}}; err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
+func TestAPlainExportMarksOnlyTextThatMayRun(t *testing.T) {
+	t.Parallel()
+	tests := map[string][]string{
+		"'": {
+			`=HYPERLINK("https://example.com/?"&A3,"open")`, "=A1", " =A1", "\t=\nA1", "＝ＳＵＭ（１）", "+SUM(A1:A2)", "@SUM (A1)",
+			"-1+LOG10(A1)", "-2+x|y!z", "=1|2!3", "+'other.ods'#$Sheet1.A1", "-'[other.xlsx]Sheet 1'!A1", "+[other.xlsx]Sheet1!A1",
+		},
+		"": {"-NxK3fQ9aB2", "@ann", "+49 (0)30 1234 ext. 5", "-20 EUR", "- it's done!", "--verbose", "+ve", "-", "===", "a=SUM(1)"},
+	}
+
+	for mark, texts := range tests {
+		for _, text := range texts {
+			var file bytes.Buffer
+			assert.Must(t, csvfile.Write(&file, []string{text}, []sheets.Row{{text: text}}, false))
+
+			got, err := csv.NewReader(&file).ReadAll()
+			if want := [][]string{{mark + text}, {mark + text}}; err != nil || !reflect.DeepEqual(got, want) {
+				t.Errorf("got %q, %v, want %q", got, err, want)
+			}
+		}
 	}
 }
 

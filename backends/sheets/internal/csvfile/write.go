@@ -14,7 +14,8 @@ import (
 
 // Write writes rows so that a [Parser] reads the same cells back, also into an empty table. Text that
 // would be read as a number or a bool is quoted, which other CSV readers ignore. If it needs quotes
-// anyway, as 1,300 does, an apostrophe precedes it.
+// anyway, as 1,300 does, an apostrophe precedes it. One also precedes text that a spreadsheet would run
+// as a formula, unless that is mere arithmetic.
 //
 // With forExcel the file has a byte order mark, and the apostrophe precedes all text that looks like
 // a formula, a number or a bool, so that no formula runs.
@@ -65,9 +66,18 @@ func guessColumn(rows []sheets.Row, name string) (t Type) {
 	return t
 }
 
+// The parts of a formula that do more than arithmetic.
+const (
+	functionCall = `\pL[\pL\pM\d._]*\s*\(` // SUM(
+	programCall  = `\|.*!`                 // program|topic!item
+	otherFile    = `'[!#]|\][\pL\d._]*!`   // 'file'#cell, or [file]sheet!cell
+)
+
 var (
 	// numeral matches text that Excel takes for a number although [guess] does not, such as 007.
 	numeral = regexp.MustCompile(`^\s*[.,]?` + digits + `%?\s*$`)
+	// formula matches text that calls a function, or refers to something, when a spreadsheet reads it.
+	formula = regexp.MustCompile(`(?s)^=.*\pL|^[-+@=].*(` + functionCall + `|` + programCall + `|` + otherFile + `)`)
 	// wrapped matches the formula by which other programs keep Excel from converting text.
 	wrapped = regexp.MustCompile(`^="([^"]*)"$`)
 )
@@ -79,9 +89,15 @@ func special(text string) bool {
 		numeral.MatchString(width.Fold.String(text)) || looksLikeAmount(text)
 }
 
-// escape marks special text with an apostrophe: if asked to, or if [unescape] would change it.
+// mayRun reports whether a spreadsheet would take text for a formula that does more than arithmetic. Other programs
+// read the file too, so text such as -Nx3f, @ann or +49 30 123 must stay as it is.
+func mayRun(text string) bool {
+	return formula.MatchString(width.Fold.String(strings.TrimSpace(text)))
+}
+
+// escape marks special text with an apostrophe: if asked to, if it may run, or if [unescape] would change it.
 func escape(text string, asked bool) string {
-	if _, changed := unescape(text); changed || asked && special(text) {
+	if _, changed := unescape(text); changed || mayRun(text) || asked && special(text) {
 		return "'" + text
 	}
 	return text
