@@ -2,9 +2,7 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -16,7 +14,6 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/csvfile"
-	"github.com/goferry/goferry/schedule"
 )
 
 const versionHeader = "_version"
@@ -48,7 +45,7 @@ func csvCommands(connect connector) []*cli.Command {
 		Flags: []cli.Flag{
 			table(),
 			&cli.StringFlag{Name: "o", Usage: "write to `FILE`, not to the standard output"},
-			&cli.BoolFlag{Name: "bom", Usage: "for Excel: add a byte order mark, and a ' before text that looks like a formula or a number"},
+			&cli.BoolFlag{Name: "bom", Usage: "for Excel: add a byte order mark, and a ' before all text that looks like a formula or a number"},
 		},
 		Action: on(connect, exportCSV),
 	}}
@@ -162,7 +159,7 @@ func (s *session) planImport(ctx context.Context) (plan, error) {
 	if status.Waiting > 0 && s.Bool("enqueue") {
 		fmt.Fprintf(s.Root().ErrWriter, "warning: %d transactions are still queued, and rows that they change will fail with a conflict\n", status.Waiting)
 	} else if status.Waiting > 0 {
-		if _, err := s.process(ctx, math.MaxInt, time.Hour); err != nil {
+		if err := s.process(ctx, math.MaxInt, time.Hour); err != nil {
 			return plan{}, err
 		}
 	}
@@ -175,54 +172,15 @@ func (s *session) planImport(ctx context.Context) (plan, error) {
 
 func importCSV(ctx context.Context, s *session) error {
 	if s.Args().Len() != 1 {
-		return usagef("which file?")
+		return usagef("which file? Name exactly one")
 	}
 	p, err := s.planImport(ctx)
 	if err != nil {
 		return fmt.Errorf("nothing imported from %s: %w", s.Args().First(), err)
 	}
 	p.warn(s.Root().ErrWriter)
-	receipts, err := s.enqueue(ctx, "enqueued", p)
-	if err != nil {
-		return fmt.Errorf("%d of %d rows are in the queue, the next ones are not: %w", len(receipts), p.changed, err)
-	}
 	if s.Bool("enqueue") {
-		s.printf("%d rows enqueued, %d unchanged\n", p.changed, p.unchanged)
-		return nil
+		return s.enqueuePlan(ctx, p)
 	}
-	waiting, err := s.process(ctx, math.MaxInt, time.Hour)
-	if err != nil {
-		return err
-	}
-	receipts, err = s.enqueue(ctx, "checked", p) // They are there: this only asks for their verdicts.
-	if err != nil {
-		return err
-	}
-	var failed []error
-	for _, r := range receipts {
-		if r.Verdict.Status != sheets.StatusDone {
-			failed = append(failed, cmp.Or(waiting[r.TransactionID], fmt.Errorf("transaction %s is %s", r.TransactionID, r.Verdict)))
-		}
-	}
-	s.printf("%d rows written, %d unchanged, %d not written\n", p.changed-len(failed), p.unchanged, len(failed))
-	return errors.Join(failed...)
-}
-
-// enqueue puts transactions into the queue, and returns the receipts of those that are there. After
-// an unknown outcome it sends the same ones again.
-func (s *session) enqueue(ctx context.Context, what string, p plan) ([]sheets.Receipt, error) {
-	var receipts []sheets.Receipt
-	meter := s.newMeter(what, p.changed)
-	for _, batch := range p.batches {
-		got, err := schedule.Retry(ctx, schedule.Exponential(time.Second).Jittered().And(schedule.Recurs(5)),
-			func(ctx context.Context) ([]sheets.Receipt, error) {
-				return s.queue.EnqueueTasks(ctx, batch, sheets.EnqueueOptions{})
-			})
-		if err != nil {
-			return receipts, err
-		}
-		receipts = append(receipts, got...)
-		meter.set(len(receipts))
-	}
-	return receipts, nil
+	return s.applyPlan(ctx, p)
 }

@@ -15,7 +15,8 @@ import (
 func runCommands(connect connector) []*cli.Command {
 	return []*cli.Command{{
 		Name: "init", Usage: "set up the queue, and a table in it",
-		Description: "An existing sheet with the name of the table is imported, once. It is safe to run again.",
+		Description: "An existing sheet with the name of the table is imported, once. If it has rows, set -edits.\n" +
+			"It is safe to run again.",
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "table", Usage: "the `NAME` of a table, and the title of its visible sheet"},
 			&cli.StringFlag{Name: "key", Usage: "the `HEADER` of its primary key column", Value: "id"},
@@ -32,8 +33,7 @@ func runCommands(connect connector) []*cli.Command {
 			&cli.DurationFlag{Name: "for", Usage: "start no transaction after this time", Value: 5 * time.Minute},
 		},
 		Action: on(connect, func(ctx context.Context, s *session) error {
-			_, err := s.process(ctx, s.Int("max"), s.Duration("for"))
-			return err
+			return s.process(ctx, s.Int("max"), s.Duration("for"))
 		}),
 	}, {
 		Name: "sync", Usage: "bring visible sheets up to date", ArgsUsage: "[TABLE...]",
@@ -45,7 +45,8 @@ func runCommands(connect connector) []*cli.Command {
 	}, {
 		Name: "cleanup", Usage: "remove the rows of old transactions",
 		Flags: []cli.Flag{
-			&cli.DurationFlag{Name: "retention", Usage: "how long to keep a transaction after it ends", Value: 7 * 24 * time.Hour},
+			&cli.DurationFlag{Name: "retention", Usage: "how long to keep a transaction after it ends",
+				DefaultText: "168h, or your program's longer MinRetention"},
 			&cli.DurationFlag{Name: "discard-conflicts", Usage: "also discard transactions that failed with a conflict so long ago"},
 		},
 		Action: on(connect, cleanup),
@@ -64,7 +65,7 @@ func initialize(ctx context.Context, s *session) error {
 	config := sheets.Config{Editors: s.StringSlice("editor"), WarnOnly: s.Bool("warn-only")}
 	if name := s.String("table"); name != "" {
 		config.Tables = []sheets.Table{{Name: name, Key: s.String("key"), Columns: s.StringSlice("columns"), Edits: edits}}
-	} else if s.IsSet("columns") || s.IsSet("edits") {
+	} else if s.IsSet("key") || s.IsSet("columns") || s.IsSet("edits") {
 		return usagef("which table? Set -table")
 	}
 	if err := s.open(config).Initialize(ctx); err != nil {
@@ -77,30 +78,42 @@ func initialize(ctx context.Context, s *session) error {
 // chunk is how many transactions are applied between two steps of the progress bar.
 const chunk = 2000
 
-// process applies up to most transactions, and returns those that wait.
-func (s *session) process(ctx context.Context, most int, runtime time.Duration) (waiting map[string]error, err error) {
+// process applies up to most transactions.
+func (s *session) process(ctx context.Context, most int, runtime time.Duration) error {
 	status, err := s.queue.ReadTaskQueueStatus(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	end := time.Now().Add(runtime)
 	meter := s.newMeter("applied", min(most, status.Waiting))
 	var sum sheets.Progress
 	for sum.Done+sum.Failed < most && time.Now().Before(end) {
-		p, err := s.queue.ProcessTaskQueueBulk(ctx, sheets.ProcessOptions{
+		ended, err := s.processSome(ctx, &sum, sheets.ProcessOptions{
 			MaxTransactions: min(chunk, most-sum.Done-sum.Failed), MaxRuntime: time.Until(end),
 		})
-		sum.Done, sum.Failed, sum.Waiting = sum.Done+p.Done, sum.Failed+p.Failed, p.Waiting
 		if err != nil {
-			return nil, fmt.Errorf("after %d transactions: %w", sum.Done+sum.Failed, err)
+			return fmt.Errorf("after %d transactions: %w", sum.Done+sum.Failed, err)
 		}
-		if p.Done+p.Failed == 0 {
+		if ended == 0 {
 			break
 		}
 		meter.set(sum.Done + sum.Failed)
 	}
-	s.printf("%d done, %d failed, %d still waiting\n", sum.Done, sum.Failed, len(sum.Waiting))
-	return sum.Waiting, nil
+	s.printProgress(sum)
+	return nil
+}
+
+// processSome makes one pass over the queue, and adds its progress to sum. It returns how many transactions it has ended.
+func (s *session) processSome(ctx context.Context, sum *sheets.Progress, opts sheets.ProcessOptions) (ended int, err error) {
+	p, err := s.queue.ProcessTaskQueueBulk(ctx, opts)
+	sum.Done += p.Done
+	sum.Failed += p.Failed
+	sum.Waiting = p.Waiting
+	return p.Done + p.Failed, err
+}
+
+func (s *session) printProgress(p sheets.Progress) {
+	s.printf("%d done, %d failed, %d still waiting\n", p.Done, p.Failed, len(p.Waiting))
 }
 
 // meter shows how far something is: by a bar on a terminal, and by lines elsewhere.
