@@ -74,7 +74,7 @@ func TestAdoptionRefusesWhatItWouldMiss(t *testing.T) {
 			w.typeRow(1, 0, "a", "Ann", 111)
 			w.wantError(w.process().Initialize(w.Context()), sheets.CodeSchemaDrift, want)
 			w.typeRow(0, 0, "id", "name", "phone")
-			q := w.process(withPhone)
+			q := w.process(withPhone, overwriting)
 			assert.Must(w, q.Initialize(w.Context()))
 			rows, err := q.ReadCanonical(w.Context(), "Users")
 			if got := fmt.Sprint(rows); err != nil || got != "[map[_version:1 id:a name:Ann phone:111]]" {

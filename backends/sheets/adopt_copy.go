@@ -1,6 +1,7 @@
 package sheets
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -33,6 +34,9 @@ func (a *adoption) begin(ctx context.Context, q *Queue, t Table) error {
 	if err := inspect(t, sheet); err != nil {
 		return err
 	}
+	if err := requirePolicy(t.Edits, sheet); err != nil {
+		return err
+	}
 	*a = adoption{sheet: sheet, rows: sheet.order, lastRow: 1, lastKey: t.Key}
 	return nil
 }
@@ -48,8 +52,22 @@ func (a *adoption) readBoth(ctx context.Context, q *Queue, v *view, t Table) (*t
 	if err := inspect(t.withColumnsOf(to), from); err != nil {
 		return nil, err
 	}
+	if err := requirePolicy(cmp.Or(t.Edits, v.edits), from); err != nil {
+		return nil, err
+	}
 	*a = adoption{sheet: from, rows: from.order}
 	return to, nil
+}
+
+// requirePolicy refuses to adopt people's rows until the program says what happens to their later edits.
+func requirePolicy(policy EditPolicy, sheet *table) error {
+	if policy != "" || len(sheet.order) == 0 {
+		return nil
+	}
+
+	return &Error{Code: CodeConfiguration, Sheet: sheet.tab.Title, Detail: "the sheet already has rows, so set Table.Edits: " +
+		"ImportEdits (sheetsq init -edits import) keeps what people type there from now on, " +
+		"and OverwriteEdits (-edits overwrite) lets each sync erase it"}
 }
 
 // readNew returns the keys that the canonical sheet has gained since it was last read, whoever has

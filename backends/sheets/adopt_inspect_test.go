@@ -30,7 +30,10 @@ type Item struct {
 	Host         netip.Addr `sheet:"host,optional"`
 }
 
-func withItems(c *sheets.Config) { c.Tables = []sheets.Table{tables.Schema[Item]()} }
+func withItems(c *sheets.Config) {
+	c.Tables = []sheets.Table{tables.Schema[Item]()}
+	overwriting(c)
+}
 
 func (w world) itemSheet(rows ...[]any) {
 	w.edit(func(e *sheetstest.Editor) {
@@ -186,7 +189,7 @@ func adoptionBytes(t *testing.T, processes, rows int) (total int64) {
 		start := time.Now()
 		var all sync.WaitGroup
 		for range processes {
-			q := l.open(l.id, sheets.Config{Tables: []sheets.Table{tables.Schema[User]()}})
+			q := l.open(l.id, adoptingUsers())
 			all.Go(func() {
 				if err := q.Initialize(l.Context()); err != nil {
 					t.Error(err)

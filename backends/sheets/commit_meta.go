@@ -21,6 +21,7 @@ const (
 	formatKey     = "format"
 	protectionKey = "protection"
 	cleanupKey    = "lastCleanup"
+	retentionKey  = "retention"
 	mappingKey    = "sheetMapping:"
 	migrationKey  = "projectionMigration:"
 	stateKey      = "projectionState:"
@@ -244,10 +245,16 @@ func (m *metaSheet) load(key string, v any) (bool, *Error) {
 	if !ok {
 		return false, nil
 	}
-	if err := json.Unmarshal([]byte(row.text), v); err != nil {
-		return false, &Error{Code: CodeInvalidMeta, Sheet: metaTitle, Row: row.at, Detail: "the row does not hold the JSON that belongs there"}
+
+	isNull := strings.TrimSpace(row.text) == "null" // Unmarshal accepts it for any type.
+	if isNull || json.Unmarshal([]byte(row.text), v) != nil {
+		return false, row.invalid()
 	}
 	return true, nil
+}
+
+func (r metaRow) invalid() *Error {
+	return &Error{Code: CodeInvalidMeta, Sheet: metaTitle, Row: r.at, Detail: "the row does not hold the JSON that belongs there"}
 }
 
 // mapping returns the sheets of a table, or nil if it is not set up.

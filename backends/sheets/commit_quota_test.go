@@ -156,6 +156,20 @@ func (w world) fillUsers(rows int) {
 	})
 }
 
+// adoptUsers is fillUsers for the guide's program, which names no policy and so adopts no rows itself.
+func (w world) adoptUsers(rows int) {
+	w.fillUsers(rows)
+	q := w.process(func(c *sheets.Config) { *c = adoptingUsers() })
+	assert.Must(w, q.Initialize(w.Context()))
+	quiet()
+}
+
+func adoptingUsers() sheets.Config {
+	config := sheets.Config{Tables: []sheets.Table{tables.Schema[User]()}}
+	overwriting(&config)
+	return config
+}
+
 func rename(ctx context.Context, users tables.Table[User], i int) error {
 	user, err := users.Find(ctx, address(i))
 	if err != nil {
@@ -185,7 +199,7 @@ func TestCallersComeFirst_TheGuideStaysWithinTheQuota(t *testing.T) {
 			t.Parallel()
 			inLive(t, func(l live) {
 				rows, n := tt.rows, int(3*time.Minute/tt.every)
-				l.fillUsers(rows)
+				l.adoptUsers(rows)
 				assert.Must(l, l.guide(func(users tables.Table[User]) {
 					l.steadily(n, tt.every, func(i int) error { return signUp(l.Context(), users, address(rows+i), "Ann") })
 					if shown := len(l.server.Rows(l.id, "Users")) - 1 - rows; shown < n*3/4 {
@@ -237,7 +251,7 @@ func TestTheGuideFindsAndUpdatesWithinTheQuota(t *testing.T) {
 			t.Parallel()
 			inLive(t, func(l live) {
 				n := int(3 * time.Minute / tt.every)
-				l.fillUsers(n)
+				l.adoptUsers(n)
 				assert.Must(l, l.guide(func(users tables.Table[User]) {
 					l.steadily(n, tt.every, func(i int) error {
 						return l.within(tt.limit, func(ctx context.Context) error { return rename(ctx, users, i) })
@@ -313,7 +327,7 @@ func TestCallersComeFirst_AFailingSyncStopsNoWriter(t *testing.T) {
 
 func testFailingSync(t *testing.T, kind sheetstest.Kind, reason string) {
 	inLive(t, func(l live) {
-		l.fillUsers(2)
+		l.adoptUsers(2)
 		assert.Must(l, l.guide(func(users tables.Table[User]) {
 			l.failIf(kind, l.deletesRowsOf("Users"))
 			user, err := users.Find(l.Context(), address(0))

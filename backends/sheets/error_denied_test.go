@@ -199,7 +199,7 @@ func TestInitializeSaysWhatWasDenied(t *testing.T) {
 		w.denied(job{name: "Initialize", without: 4, prepare: func(w *world, _ int) {
 			w.id = w.server.Create("new")
 			w.visibleUsers("u1|Ann|")
-		}, call: func(w world, q *sheets.Queue, _ int) error { return q.Initialize(w.Context()) }})
+		}, call: func(w world, _ *sheets.Queue, _ int) error { return w.process(overwriting).Initialize(w.Context()) }})
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 // EditPolicy says what a sync does with manual edits of a table's visible sheet. [Queue.Initialize]
 // stores it in the spreadsheet. The zero value keeps the stored policy, initially [OverwriteEdits].
+// A table that adopts a sheet with rows must name its policy.
 //
 // Importing adds two columns to the sheet. _sync_stamp identifies the values that the row was last
 // synced with; it may be hidden, and must be sorted with its row. _sync_note says why an edit was

@@ -213,7 +213,7 @@ func TestATimeWithAPointIsNoNumber(t *testing.T) {
 		w.userSheet(valueHeader)
 		w.typePointedTimes(2)
 		keyOnly := func(c *sheets.Config) { c.Tables = []sheets.Table{{Name: "Users", Key: "id", Columns: []string{"id"}}} }
-		assert.Must(w, w.process(keyOnly).Initialize(w.Context()))
+		assert.Must(w, w.process(keyOnly, overwriting).Initialize(w.Context()))
 		w.wantError(w.process(withValue("float64,optional")).Initialize(w.Context()), sheets.CodeSchemaDrift, dottedProblem)
 	})
 }

@@ -353,7 +353,7 @@ func TestALargeSheetIsAdoptedAndWidened(t *testing.T) {
 				tab.SetRow(i, 0, nthKey(i), "x", 1, "Oslo")
 			}
 		})
-		w.start()
+		w.adopt()
 		w.wantSynced()
 
 		for _, column := range []string{"age", "city"} {

@@ -42,6 +42,10 @@ type Config struct {
 	Sync Sync
 	// Cleanup makes [Queue.Run] call [Queue.Cleanup] with these options about a minute after it
 	// starts, and then about every six hours. Default nil: the queue grows until the program cleans up.
+	//
+	// [Queue.Initialize] stores a MinRetention of more than 7 days in the spreadsheet, and no cleanup of any process then
+	// removes a transaction sooner. So set it also in a job that calls Cleanup itself. The stored retention
+	// stays until Initialize is called with another one that is not zero.
 	Cleanup *CleanupOptions
 	// Editors are the email addresses that may edit the protected internal sheets, besides the
 	// owner and the account that protects them. [Queue.Initialize] stores Editors and WarnOnly in the

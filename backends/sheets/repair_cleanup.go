@@ -16,7 +16,8 @@ import (
 // CleanupOptions select what [Queue.Cleanup] removes.
 type CleanupOptions struct {
 	// MinRetention is how long a transaction is kept after it ends, and so how long a duplicate of
-	// it is detected. At least 24 hours. Default 7 days.
+	// it is detected. At least 24 hours. Default 7 days, or the stored retention if that is longer:
+	// see [Config].Cleanup.
 	MinRetention time.Duration
 	// RedactFailedAfter is how long a failed transaction keeps its payloads. Default MinRetention.
 	RedactFailedAfter time.Duration
@@ -48,17 +49,20 @@ const maxDeletes = 5_000
 // failed ones. It keeps those until they are discarded, and any that an open transaction depends on.
 // Sequences are never reused. Writers need not wait while it reads the queue.
 // It may take several commits; after an error it returns the counts so far. The error has
-// [CodeConfiguration] if MinRetention is below 24 hours or another duration is negative.
+// [CodeConfiguration] if MinRetention is below 24 hours or the stored retention, or if another duration is negative.
 func (q *Queue) Cleanup(ctx context.Context, opts CleanupOptions) (Cleaned, error) {
+	if !opts.valid() {
+		return Cleaned{}, &Error{Code: CodeConfiguration, Detail: invalidCleanup}
+	}
+	if opts.MinRetention != 0 {
+		if err := q.checkRetention(ctx, opts.MinRetention); err != nil {
+			return Cleaned{}, err
+		}
+	}
 	return q.cleanup(ctx, opts, q.turnOf)
 }
 
 func (q *Queue) cleanup(ctx context.Context, opts CleanupOptions, turn turnFunc) (Cleaned, error) {
-	opts.MinRetention = cmp.Or(opts.MinRetention, defaultRetention)
-	opts.RedactFailedAfter = cmp.Or(opts.RedactFailedAfter, opts.MinRetention)
-	if !opts.valid() {
-		return Cleaned{}, &Error{Code: CodeConfiguration, Detail: invalidCleanup}
-	}
 	c := &cleaning{queue: q, opts: opts, turn: turn, redacted: map[string]bool{}}
 	for more := true; more; {
 		var err error
@@ -117,8 +121,13 @@ func (q *Queue) layoutOf(st *state) int64 {
 
 // apply does the writes of a round. The rows above head had ended when they were read.
 func (c *cleaning) apply(ctx context.Context, st *state, rows []queueRow, head int) (more bool, err error) {
+	retention, invalid := st.meta.retention()
+	if invalid != nil {
+		return false, invalid
+	}
+
 	now := time.Now()
-	remove, redact := c.opts.choose(rows, now)
+	remove, redact := c.opts.withDefaults(retention).choose(rows, now)
 	removed, more := deletable(remove)
 	record := newCleanupRecord(st.fence, rows, head, removed, redact)
 

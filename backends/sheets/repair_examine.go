@@ -194,6 +194,7 @@ func (e *examination) sorted() []*grid.Tab {
 
 func (e *examination) tables(ctx context.Context) error {
 	const restore = "copy it back from a copy of an earlier version (restoring a version undoes later writes)"
+	const restoreRow = "copy the row back from a copy of an earlier version (restoring a version undoes later writes)"
 	tab, err := e.whole(ctx, metaTitle, restore)
 	if tab == nil {
 		return err
@@ -206,12 +207,14 @@ func (e *examination) tables(ctx context.Context) error {
 	for _, name := range meta.logicals() {
 		sheets, invalid := meta.mapping(name)
 		if invalid != nil {
-			e.find(metaTitle, invalid.Row, invalid.Detail, "copy the row back from a copy of an earlier version (restoring a version undoes later writes)")
+			e.find(metaTitle, invalid.Row, invalid.Detail, restoreRow)
 			continue
 		}
 		used[sheets.Canonical] = true
 		before := len(e.findings)
-		if _, unready := meta.ready(name); unready != nil {
+		if _, unready := meta.ready(name); unready != nil && unready.Code == CodeInvalidMeta {
+			e.find(metaTitle, unready.Row, unready.Detail, restoreRow)
+		} else if unready != nil {
 			e.find(name, 0, unready.Detail, "call Initialize with the table")
 		}
 		key := cmp.Or(e.queue.keyHeader(*sheets), "id")

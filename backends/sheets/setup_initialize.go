@@ -19,7 +19,8 @@ import (
 //
 // If a table already has a visible sheet, its rows are imported once, including those that users
 // add before the import ends. Rows that are deleted later do not come back. All rows are checked
-// first: an error with [CodeSchemaDrift] lists the cells to correct.
+// first: an error with [CodeSchemaDrift] lists the cells to correct. If the sheet has rows and
+// [Table].Edits is not set, the error has [CodeConfiguration].
 //
 // If people have damaged the header of a table that is already set up, for example with a title above it, Initialize
 // does all its other work and then returns an error that wraps [ErrVisibleHeader]. A server should log that and go on.
@@ -149,7 +150,7 @@ func (q *Queue) valueTest(ctx context.Context, st *state) change {
 	}
 }
 
-// storeSettings records the format version, the protection policy and the column types, and hides the
+// storeSettings records the format version, the protection policy, the retention and the column types, and hides the
 // internal sheets. It commits only if something changes, and returns the resulting state.
 func (q *Queue) storeSettings(ctx context.Context) (*state, error) {
 	st, err := q.read(ctx)
@@ -163,6 +164,9 @@ func (q *Queue) storeSettings(ctx context.Context) (*state, error) {
 	ch := change{meta: map[string]string{formatKey: jsonText(format{formatVersion})}}
 	if q.config.WarnOnly || len(q.config.Editors) > 0 {
 		ch.meta[protectionKey] = jsonText(grid.Protection{Editors: q.config.Editors, WarningOnly: q.config.WarnOnly})
+	}
+	if text := st.meta.retentionToStore(q.config.Cleanup); text != "" {
+		ch.meta[retentionKey] = text
 	}
 	for _, t := range q.config.Tables {
 		types, invalid := st.meta.typesWith(t)

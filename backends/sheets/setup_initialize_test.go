@@ -52,9 +52,9 @@ func TestInitializeSurvivesInterruption(t *testing.T) {
 		for _, kind := range []sheetstest.Kind{sheetstest.HangApplied, sheetstest.HangUnapplied} {
 			one(t, func(w world) {
 				w.visibleUsers("u1|Ann|", "u2|Bob|4")
-				w.diesBy(kind, write, func(ctx ctx) { _ = w.process().Initialize(ctx) })
+				w.diesBy(kind, write, func(ctx ctx) { _ = w.process(overwriting).Initialize(ctx) })
 				quiet()
-				q := w.process()
+				q := w.process(overwriting)
 				assert.Must(w, q.Initialize(w.Context()))
 				w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|4")
 				w.enqueue(q, insert("t1", "u3", "Cy"))
@@ -111,7 +111,7 @@ func TestImport(t *testing.T) {
 		}
 		rows[7], want[7] = "|a remark|", "" // A blank key is skipped.
 		w.visibleUsers(rows...)
-		q := w.start()
+		q := w.adopt()
 		w.wantRows(usersTitle, slices.DeleteFunc(want, func(row string) bool { return row == "" })...)
 		// What is deleted later does not come back, and edits of the visible sheet are not
 		// imported.
@@ -217,7 +217,7 @@ func TestLegacyQueueIsTakenOver(t *testing.T) {
 				row(3, "a2", "ta", 1, 7, "pending", "u3", `{"row":{"id":"u3","name":"Cy","_version":1}}`)
 				row(4, "p1", "tp", 0, 8, "processing", "u1", `{"row":{"id":"u1","name":"Ann","_version":1}}`)
 			})
-			q := w.start()
+			q := w.adopt()
 			if got := w.queueRows(colFingerprint); got[0] != "legacy-redacted:d1" || len(got[1]) != 64 || len(got[3]) != 64 {
 				w.Errorf("fingerprints: got %q", got)
 			}

@@ -53,7 +53,7 @@ func TestRowsWithoutAKeyAreKept(t *testing.T) {
 	t.Parallel()
 	each(t, func(w world) {
 		w.visibleUsers("u1|Ann|", "|call the others|", "u2|Bob|")
-		q := w.start()
+		q := w.adopt()
 		w.wantRows(usersTitle, "u1|Ann|1", "u2|Bob|1")
 		w.shown(q, insert("t1", "u3", "Cy"), remove("t2", "u2", "Bob", 1))
 		w.wantRows("Users", "u1|Ann|1", "|call the others", "u3|Cy|1")
@@ -70,7 +70,7 @@ func TestAnImportLosesNoRow(t *testing.T) {
 			rows = append(rows, fmt.Sprintf("u%d|name|", i))
 		}
 		w.visibleUsers(rows...)
-		w.dies(4, func(ctx ctx) { _ = w.process().Initialize(ctx) })
+		w.dies(4, func(ctx ctx) { _ = w.process(overwriting).Initialize(ctx) })
 		if got := len(w.server.Rows(w.id, usersTitle)); got != 1001 {
 			t.Fatalf("rows after the first part: got %d, want 1001", got)
 		}
@@ -119,7 +119,7 @@ func TestRowsAddedDuringAnImportAreImported(t *testing.T) {
 					}))
 				}}
 			})
-			q := w.start()
+			q := w.adopt()
 			assert.Must(w, q.SyncProjection(w.Context(), "Users"))
 			w.wantRows(usersTitle, want...)
 			w.wantRows("Users", want...)
@@ -285,7 +285,7 @@ func TestAPlainSheetIsTakenOver(t *testing.T) {
 			tab.SetRow(0, 0, "total", "id")
 			tab.SetRow(1, 0, 5, "o1")
 		})
-		q := w.start()
+		q := w.adopt()
 		w.wantRows(w.canonical("Orders"), "o1|5|1")
 		w.enqueue(q, sheets.Transaction{ID: "t1", Tasks: []sheets.Task{
 			sheets.Update("t1-1", "Orders", "id", 1, sheets.Row{"id": "o1", "total": 6, "_version": 2}),

@@ -110,6 +110,21 @@ func (w world) start() *sheets.Queue {
 	return q
 }
 
+// adopt is start for a spreadsheet in which people already have rows.
+func (w world) adopt() *sheets.Queue {
+	w.Helper()
+	q := w.process(overwriting)
+	assert.Must(w, q.Initialize(w.Context()))
+	return q
+}
+
+// overwriting gives all tables a policy, which an adoption requires.
+func overwriting(c *sheets.Config) {
+	for i := range c.Tables {
+		c.Tables[i].Edits = sheets.OverwriteEdits
+	}
+}
+
 func (w world) wantCode(err error, want sheets.Code) *sheets.Error {
 	w.Helper()
 	e, ok := errors.AsType[*sheets.Error](err)

@@ -221,7 +221,9 @@ func TestDateCells(t *testing.T) {
 		}))
 		service, err := w.server.Service(w.Context())
 		assert.Must(w, err)
-		queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{tables.Schema[event]()}})
+		table := tables.Schema[event]()
+		table.Edits = sheets.OverwriteEdits
+		queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{table}})
 		*w.opened = append(*w.opened, queue)
 		if err := queue.Initialize(w.Context()); !errors.Is(err, &sheets.Error{Code: sheets.CodeSchemaDrift}) {
 			w.Errorf("adopting a number that is no date: got %v, want schema drift", err)

@@ -69,6 +69,11 @@ func app(connect connector) *cli.Command {
 		Commands: slices.Concat(statusCommands(connect), runCommands(connect), failedCommands(connect), csvCommands(connect),
 			checkCommands(connect), []*cli.Command{fakeCommand()}),
 	}
+	for _, cmd := range root.Commands {
+		if cmd.ArgsUsage == "" {
+			cmd.ArgValidator = refuseArguments
+		}
+	}
 	for _, cmd := range append(root.Commands, root) {
 		cmd.OnUsageError = func(_ context.Context, _ *cli.Command, err error, _ bool) error { return &usageError{err} }
 		cmd.ExitErrHandler = func(context.Context, *cli.Command, error) {} // That is main's.
@@ -80,6 +85,14 @@ func app(connect connector) *cli.Command {
 		return cli.ShowAppHelp(cmd)
 	}
 	return root
+}
+
+// refuseArguments validates a command that has only flags. It does not quote the argument, which may be a secret.
+func refuseArguments(_ context.Context, cmd *cli.Command) error {
+	if cmd.Args().Present() {
+		return usagef("%s takes no arguments, only flags", cmd.Name)
+	}
+	return nil
 }
 
 // session is a command that runs on a spreadsheet.

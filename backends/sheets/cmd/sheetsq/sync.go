@@ -26,6 +26,11 @@ func sync(ctx context.Context, s *session) error {
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(policies))
 	}
+	for _, name := range names { // First, because "-force false" must not overwrite the tables that are named before it.
+		if _, known := policies[name]; !known {
+			return fmt.Errorf("there is no table %q", name)
+		}
+	}
 	if s.Bool("force") {
 		update = s.queue.ResyncProjection
 	}
