@@ -168,9 +168,12 @@ func (out *showRecordJSON) text(w io.Writer) {
 	fmt.Fprintf(w, "%s: a record that is %s\n", out.Kind, status)
 	out.RowsInTable.printNote(w, out.Kind)
 
-	if out.Body != nil {
+	switch {
+	case out.Body != nil:
 		fmt.Fprintln(w, "body", out.Body)
-	} else {
+	case out.State == nil:
+		fmt.Fprintf(w, "version %d\nno state: the key has only had rejections\n", out.Version)
+	default:
 		fmt.Fprintf(w, "version %d\nstate %s\n", out.Version, out.State)
 	}
 	if out.View != nil {

@@ -33,6 +33,7 @@ import (
 //	crowd ADDRESS  stores records with oddKeys, and more than a page of others
 //	stock ADDRESS  runs an outbox on a table of postgres.OpenTable: see runStock
 //	bundle ADDRESS runs that outbox on bundled rows
+//	import ADDRESS imports lines of which some are rejected: see runImport
 //	funds ADDRESS  prints the balance of that key as each version reads it
 func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 	command := func(do func(context.Context, *stores.Store) error) func(*testscript.TestScript, bool, []string) {
@@ -55,6 +56,9 @@ func Run(t *testing.T, dir string, vars func(*testscript.Env) error) {
 			"bundle": command(runBundledStock),
 			"stock": func(ts *testscript.TestScript, not bool, args []string) {
 				command(func(ctx context.Context, s *stores.Store) error { return runStock(ctx, s, args[0]) })(ts, not, args)
+			},
+			"import": func(ts *testscript.TestScript, not bool, args []string) {
+				command(func(ctx context.Context, s *stores.Store) error { return runImport(ctx, s, ts.Stdout()) })(ts, not, args)
 			},
 			"funds": func(ts *testscript.TestScript, not bool, args []string) {
 				command(func(ctx context.Context, s *stores.Store) error { return printFunds(ctx, s, ts.Stdout()) })(ts, not, args)
