@@ -17,9 +17,9 @@ var (
 	// permanent.
 	ErrClosed = failure.New("sqlite: closed")
 	// ErrStopped is the cause of a write that is refused because the disk failed during an earlier
-	// COMMIT. It is permanent: the DB can still read, but not write. Close it, solve the
-	// problem with the disk, and open the file again.
-	ErrStopped = failure.New("sqlite: stopped writing because a commit failed")
+	// COMMIT, or because the file, FILE-wal or FILE-shm was deleted, moved or replaced. It is
+	// permanent. Close the DB, solve the problem that the error names, and open the file again.
+	ErrStopped = failure.New("sqlite: stopped writing")
 )
 
 // classify wraps err in a [backends.Error] whose class says what happened to the write. The class is
@@ -51,7 +51,7 @@ func isClassified(err error) bool {
 
 // classOf returns ErrRefused if err proves that nothing was written, and otherwise ErrUnknown.
 func classOf(err error) error {
-	if errors.Is(err, ErrClosed) || errors.Is(err, ErrStopped) {
+	if errors.Is(err, ErrClosed) || errors.Is(err, ErrStopped) || errors.Is(err, errMoved) {
 		return backends.ErrRefused
 	}
 
@@ -92,6 +92,13 @@ func isBusy(err error) bool { return resultCode(err) == codes.SQLITE_BUSY }
 func isFull(err error) bool {
 	e, ok := errors.AsType[*sqlite3.Error](err)
 	return ok && (resultCode(e) == codes.SQLITE_FULL || e.Code() == codes.SQLITE_IOERR_SHMSIZE)
+}
+
+// stop makes all later writes fail, and returns their error.
+func (d *DB) stop(cause error) error {
+	err := fmt.Errorf("%w: %w", ErrStopped, cause)
+	d.stopped.Store(&err)
+	return err
 }
 
 // stopCause returns an [ErrStopped] if the DB has stopped writing, and otherwise nil.

@@ -2,26 +2,34 @@ package sqlite
 
 import (
 	"context"
-	"log/slog"
+	"database/sql"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 )
 
-// warnIfMountedAlone warns if the file is a mount point and its WAL is not, as after docker run -v ./shop.db:/app/shop.db.
-// That is no error, because a program loses nothing as long as it always closes the DB. It says nothing if it cannot find
-// out, as on systems other than Linux. No other goroutine may have d yet.
-func (d *DB) warnIfMountedAlone(ctx context.Context) {
+// checkMount fails if the file is a mount point and its WAL is not, as after docker run -v ./shop.db:/app/shop.db. The latest
+// writes would be lost with a container that is killed. It succeeds if it cannot find out, as on systems other than Linux.
+//
+// It refuses only after it has connected. Closing that connection moves into the file a WAL that an earlier process has left in
+// the container, so no write is lost when the directory is mounted instead.
+func (d *DB) checkMount(ctx context.Context, file string) error {
 	mountinfo, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil {
-		return
+	if err != nil || !isMountedAlone(string(mountinfo), file) {
+		return nil
 	}
 
-	// A read-only file, such as a backup, has no writes to lose.
-	if isMountedAlone(string(mountinfo), d.path) && !d.session.isReadOnly() {
-		slog.WarnContext(ctx, "sqlite: only the file is mounted, so its latest writes, which are in FILE-wal, "+
-			"can be lost with the container; mount its directory", "path", d.path)
+	conn, err := d.writer.Conn(ctx)
+	if err != nil {
+		return err
 	}
+	defer conn.Close()
+
+	if isReadOnly(conn) { // A read-only file, such as a backup, has no writes to lose.
+		return nil
+	}
+	return fmt.Errorf("%w: only the file is mounted, but the latest writes are in FILE-wal: mount its directory", ErrUnsafe)
 }
 
 // isMountedAlone reports whether mountinfo lists the file at the absolute path, but not its WAL.
@@ -58,10 +66,10 @@ type readOnlyReporter interface {
 
 // isReadOnly reports whether SQLite could open the file only for reading. Trying to open it here would be unsafe, because
 // closing any descriptor of a file releases the locks that the process holds on it.
-func (s *session) isReadOnly() bool {
+func isReadOnly(conn *sql.Conn) bool {
 	readOnly := false
-	err := s.Raw(func(conn any) (err error) {
-		readOnly, err = conn.(readOnlyReporter).IsReadOnly("main")
+	err := conn.Raw(func(raw any) (err error) {
+		readOnly, err = raw.(readOnlyReporter).IsReadOnly("main")
 		return err
 	})
 	return err == nil && readOnly

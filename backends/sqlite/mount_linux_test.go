@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -60,6 +59,10 @@ func childMounted(ctx context.Context, args []string) error {
 	}
 
 	db, err := sqlite.Open(ctx, args[0], sqlite.Config{})
+	if errors.Is(err, sqlite.ErrUnsafe) {
+		fmt.Println(err)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -112,8 +115,8 @@ func commitWithMounts(t *testing.T, dir, path string, mounts []bindMount) string
 	return string(out)
 }
 
-// Open warns of exactly those layouts in which the host's file lacks an acknowledged write.
-func TestOpenWarnsIfOnlyTheFileIsMounted(t *testing.T) {
+// Open refuses exactly those layouts in which the host's file would lack an acknowledged write.
+func TestOpenFailsIfOnlyTheFileIsMounted(t *testing.T) {
 	t.Parallel()
 	const file = guest + "/shop.db"
 
@@ -122,9 +125,9 @@ func TestOpenWarnsIfOnlyTheFileIsMounted(t *testing.T) {
 		mounts []bindMount
 		want   string
 	}{
-		"the file":                {file, volumes("shop.db"), "lost"},
-		"a link to the file":      {"link.db", volumes("shop.db"), "lost"},
-		"the file and its index":  {file, volumes("shop.db", "shop.db-shm"), "lost"},
+		"the file":                {file, volumes("shop.db"), "unsafe"},
+		"a link to the file":      {"link.db", volumes("shop.db"), "unsafe"},
+		"the file and its index":  {file, volumes("shop.db", "shop.db-shm"), "unsafe"},
 		"the directory":           {file, volumes("."), "kept"},
 		"a link to the directory": {"link.db", volumes("."), "kept"},
 		"the file and its WAL":    {file, volumes("shop.db", "shop.db-wal"), "kept"},
@@ -143,9 +146,8 @@ func TestOpenWarnsIfOnlyTheFileIsMounted(t *testing.T) {
 			assert.Equal(t, isKept, test.want == "kept")
 
 			switch test.want {
-			case "lost":
-				assert.Contains(t, output, "WARN sqlite: only the file is mounted", "mount its directory", "commit: <nil>")
-				assert.Equal(t, strings.Count(output, "\n"), 2)
+			case "unsafe":
+				assert.Contains(t, output, "only the file is mounted", "mount its directory")
 			case "kept":
 				assert.Equal(t, output, "commit: <nil>\n")
 			case "refused":
@@ -153,4 +155,19 @@ func TestOpenWarnsIfOnlyTheFileIsMounted(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A container with the lone file was killed, and is started again. Its WAL must reach the file before the container is replaced.
+func TestTheRefusalOfAMountSavesTheContainersWAL(t *testing.T) {
+	t.Parallel()
+	mounts := volumes("shop.db")
+	dir := withHostAndGuest(t, mounts)
+	onHost, inGuest := filepath.Join(dir, "host/shop.db"), filepath.Join(dir, guest, "shop.db")
+	assert.Equal(t, commitWithMounts(t, dir, onHost, nil), "commit: <nil>\n")
+	assert.Must(t, os.Rename(onHost+"-wal", inGuest+"-wal"))
+
+	assert.Contains(t, commitWithMounts(t, dir, inGuest, mounts), "mount its directory")
+
+	stored := assert.Value(kinds[0].Of(open(t, onHost, sqlite.Config{})).Read(t.Context(), "k"))
+	assert.Equal(t, stored.Fence != 0, true)
 }

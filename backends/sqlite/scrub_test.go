@@ -11,7 +11,9 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/sqlite"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/schedule"
 )
 
 // Law ErasureInTheDatabasesFiles: while the database is open, no free page, free cell or log frame holds
@@ -20,6 +22,7 @@ import (
 func TestErasedValuesLeaveTheFiles(t *testing.T) {
 	t.Parallel()
 	d := goferry.Define("users", func(_, c string) ([]string, error) { return []string{c}, nil }, func(_, e string) string { return e })
+	d.Retry = schedule.Recurs(2)
 	for keys, after := range map[int]string{2: "SELECT 1", 20: "VACUUM; PRAGMA wal_checkpoint(TRUNCATE)"} {
 		ctx, path := t.Context(), newFile(t)
 		s, err := goferry.Open(ctx, open(t, path, sqlite.Config{Durability: sqlite.Relaxed}), d)
@@ -37,7 +40,10 @@ func TestErasedValuesLeaveTheFiles(t *testing.T) {
 		backup, err := other.Query("SELECT pos FROM entry")
 		assert.Must(t, err)
 		backup.Next()
-		assert.Must(t, s.Delete(ctx, "0")) // The -wal file stays, until the next call.
+		blocked := s.Delete(ctx, "0")
+		assert.ErrorContains(t, blocked, "is deleted, but the database's files may still have its data")
+		assert.Equal(t, failure.IsPermanent(blocked) || failure.IsNotWritten(blocked), false)
+		assert.Equal(t, bytes.Contains(assert.Value(os.ReadFile(path+"-wal")), []byte("user0@")), true)
 		assert.Must(t, backup.Close())
 
 		wantErased := func(key int, err error) {

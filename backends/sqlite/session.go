@@ -41,7 +41,7 @@ func (d *DB) sessionLocked(ctx context.Context) (*session, error) {
 
 	conn, err := d.writer.Conn(ctx)
 	if err != nil {
-		return nil, err
+		return nil, d.stopIfMoved(err)
 	}
 
 	d.session = &session{Conn: conn, viewStmts: map[string]*sql.Stmt{}}
