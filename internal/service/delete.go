@@ -51,8 +51,7 @@ func (s *Service) Delete(ctx context.Context, key string) error {
 		return fmt.Errorf("goferry: %s is deleted, but a view may still have its rows: %w", failure.Quote(key), err)
 	}
 
-	s.scrub(ctx)
-	return nil
+	return s.scrub(ctx, key, "deleted")
 }
 
 // targetsDeletedKey reports whether r must be rejected because of a deletion. While the key is deleted, that applies to

@@ -193,7 +193,7 @@ func TestATombstoneRunsTheRulesButABrokenRuleDoesNotPreventIt(t *testing.T) {
 	})
 }
 
-func TestTrimKeepsTheStateAndTheLastEntryAndScrubsOnlyAfterARemoval(t *testing.T) {
+func TestTrimKeepsTheStateAndTheLastEntryAndScrubsOnlyATrimmedKey(t *testing.T) {
 	run(t, func(db *database) {
 		b := db.open()
 		b.submitAll(deposits("a", numbers(4)...))
@@ -201,7 +201,7 @@ func TestTrimKeepsTheStateAndTheLastEntryAndScrubsOnlyAfterARemoval(t *testing.T
 		for _, test := range []struct {
 			before, first int64
 			scrubs        int
-		}{{0, 0, 0}, {2, 2, 1}, {2, 2, 0}, {99, 3, 1}} {
+		}{{0, 0, 0}, {2, 2, 1}, {2, 2, 1}, {0, 2, 0}, {99, 3, 1}} {
 			scrubs := db.count(opScrub, func() {
 				first, err := b.Trim(db.Context(), "a", test.before)
 				assert.Must(db, err)
@@ -211,19 +211,26 @@ func TestTrimKeepsTheStateAndTheLastEntryAndScrubsOnlyAfterARemoval(t *testing.T
 		}
 
 		assert.Equal(db, b.balance("a"), 4)
-		assert.Equal(db, db.logged("keeps copies"), 0)
 		assert.ErrorIs(db, assert.Err(b.Trim(db.Context(), "", 1)), service.ErrInvalid)
 	})
 }
 
-func TestAFailedScrubIsRetriedOnceAndLogged(t *testing.T) {
+func TestTrimAndDeleteFailUntilAScrubSucceeds(t *testing.T) {
 	run(t, func(db *database) {
 		b := db.open()
 		b.submitAll(deposits("a", "1", "2"))
 		db.fail(bankName, opScrub)
 
-		assert.Equal(db, db.count(opScrub, func() { b.trim("a", 1) }), 2)
-		assert.Equal(db, db.logged("keeps copies"), 1)
+		for range 2 {
+			assert.ErrorContains(db, assert.Err(b.Trim(db.Context(), "a", 1)), `"a" is trimmed, but`)
+		}
+		for range 2 {
+			assert.ErrorContains(db, b.Delete(db.Context(), "a"), `"a" is deleted, but`)
+		}
+
+		db.heal()
+		db.failOnce(bankName, opScrub)
+		assert.Equal(db, db.count(opScrub, func() { b.delete("a") }), 2)
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/unshare"
 	"github.com/goferry/goferry/internal/stable/erase"
-	"github.com/goferry/goferry/schedule"
 )
 
 // Trim deletes the contents of the entries of key whose offsets are less than the parameter before. It returns the
@@ -20,20 +19,42 @@ import (
 func (s *Service) Trim(ctx context.Context, key string, before int64) (first int64, err error) {
 	key = unshare.Copy(key) // A lane or a shared transaction can outlive this call.
 	first, mayHaveRemoved, err := s.trim(ctx, key, before)
-	if mayHaveRemoved {
-		s.scrub(ctx)
+
+	// A call that finds its entries trimmed may be repeating one whose scrub has failed.
+	wasTrimmed := err == nil && min(first, before) > 0
+	if !mayHaveRemoved && !wasTrimmed {
+		return first, err
+	}
+
+	if scrubErr := s.scrub(ctx, key, "trimmed"); err == nil {
+		err = scrubErr
 	}
 	return first, err
 }
 
-// scrub removes the copies of erased data from the database's files. A backup can block that for as long as the backup
-// runs, and Trim and Delete must not fail or wait because of it. So scrub retries only once, and then just logs the
-// failure.
-func (s *Service) scrub(ctx context.Context) {
-	if err := erase.Scrub(ctx, s.Engine, schedule.Once()); err != nil {
-		s.model.Logger.WarnContext(ctx, "goferry: the database keeps copies of erased data until a later Trim or Delete", "error", err)
+// scrub removes the copies of erased data from the database's files. A backup can block that for as long as it runs.
+// The error then says that key is already in the given state, "trimmed" or "deleted".
+func (s *Service) scrub(ctx context.Context, key, state string) error {
+	if err := erase.Scrub(ctx, s.Engine, s.model.Retry); err != nil {
+		return &scrubError{key: key, state: state, err: err}
 	}
+	return nil
 }
+
+// scrubError is the error of a Trim or a Delete that has done everything but its scrub.
+type scrubError struct {
+	key, state string
+	err        error
+}
+
+func (e *scrubError) Error() string {
+	return fmt.Sprintf("goferry: %s is %s, but the database's files may still have its data: %v", failure.Quote(e.key), e.state, e.err)
+}
+
+func (e *scrubError) Unwrap() error { return e.err }
+
+// NotWritten implements [failure.NotWritten]. The call has written, even if the scrub was refused.
+func (e *scrubError) NotWritten() bool { return false }
 
 // trim calls [Service.secureState], and then removes the entries of key whose offsets are less than the parameter
 // before. It leaves the costly [Service.scrub] to the caller. mayHaveRemoved is false only if trim has certainly

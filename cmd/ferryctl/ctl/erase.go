@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -152,15 +151,15 @@ func deleteKey(ctx context.Context, s *session) error {
 		return err
 	}
 	fmt.Fprintln(s.Root().Writer, name, outcome)
-	scrub(ctx, key)
-	return nil
+	return scrub(ctx, key)
 }
 
-// scrub only warns, because the erasure has succeeded, and a backup may be holding the file.
-func scrub(ctx context.Context, key erase.Key) {
+// scrub fails if the database's files may keep the erased data, as they do while a backup is reading.
+func scrub(ctx context.Context, key erase.Key) error {
 	if err := erase.Scrub(ctx, key.Engine, storeRetry); err != nil {
-		fmt.Fprintln(os.Stderr, "ferryctl: warning: the database keeps copies until a later trim or delete:", escape(err.Error()))
+		return fmt.Errorf("the database keeps copies until a later trim or delete succeeds: %w", err)
 	}
+	return nil
 }
 
 // checkRoutes fails if a route or a timer of any service may still deliver to key. Timers come last,
@@ -211,8 +210,7 @@ func trimKey(ctx context.Context, s *session) error {
 	if fmt.Fprintln(s.Root().Writer, name, "starts at offset", first); first < before {
 		fmt.Fprintln(s.Root().Writer, "the last entry stays, with its command and events")
 	}
-	scrub(ctx, key)
-	return nil
+	return scrub(ctx, key)
 }
 
 func dropView(ctx context.Context, s *session) error {

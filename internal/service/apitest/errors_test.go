@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -190,22 +189,18 @@ func TestEnginesReportTheirTrouble(t *testing.T) {
 	})
 }
 
-// Law Deletion: what Trim and Delete have freed is scrubbed. If that fails, they succeed with a warning.
+// Law Deletion: what Trim and Delete have freed is scrubbed. If that fails, so do they.
 func TestErasureScrubs(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
-		var log strings.Builder
-		d := bank()
-		d.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		s, e := openUnreliable(t, d)
+		s, e := openUnreliable(t, bank())
 		submit(t, s, "a", 1, Deposit{1}, nil)
 		submit(t, s, "a", 2, Deposit{1}, nil)
 		assert.NoError(t, s.Delete(t.Context(), "unused"))
 		assert.DeepEqual(t, e.scrubs.Load(), 0)
 		e.down.Store("scrub")
-		trim(t, s, "a", goferry.End)
-		assert.NoError(t, s.Delete(t.Context(), "a"))
+		assert.ErrorContains(t, assert.Err(s.Trim(t.Context(), "a", goferry.End)), "may still have its data")
+		assert.ErrorContains(t, s.Delete(t.Context(), "a"), "may still have its data")
 		assert.DeepEqual(t, e.scrubs.Load(), 2)
-		assert.DeepEqual(t, strings.Count(log.String(), "keeps copies of erased data"), 2)
 	})
 }
 
