@@ -92,9 +92,9 @@ func inspectHeld(in *inspection, held reflect.Value) error {
 }
 
 func planMarshaler(at place) step {
-	if _, ok := partsOf(reflect.Zero(at.Type)); ok {
+	if _, ok := jsonvalue.PartsOf(reflect.Zero(at.Type)); ok {
 		return func(in *inspection, v reflect.Value) error {
-			parts, _ := partsOf(v)
+			parts, _ := jsonvalue.PartsOf(v)
 			return inspect(parts, in)
 		}
 	}

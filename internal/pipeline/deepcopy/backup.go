@@ -2,9 +2,6 @@ package deepcopy
 
 import "reflect"
 
-// maxDepth bounds the references on one path into an input, which nothing else has checked. No deeper value can be stored.
-const maxDepth = 30_000
-
 // Backup is the contents that some maps, slices and variables had. It lets a step run again on inputs whose memory it has
 // changed, without giving the step copies, whose pointers would have another identity. The zero value is empty.
 type Backup struct {

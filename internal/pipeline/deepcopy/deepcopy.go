@@ -15,7 +15,7 @@ type Immutable struct{}
 
 // Copy returns a deep copy of value, and reports whether it is complete. Map keys, channels,
 // functions and what unexported fields refer to stay shared: only their own package knows whether
-// they can be copied.
+// they can be copied. So does what lies more than maxDepth references deep.
 func Copy[T any](value T) (_ T, complete bool) {
 	if IsFlat(reflect.TypeFor[T]()) {
 		return value, true
@@ -35,10 +35,15 @@ func CopyAll[T any](values []T) (_ []T, complete bool) {
 	return Copy(values)
 }
 
+// maxDepth bounds the references and interfaces on one path into a value, so that the stack cannot overflow. encoding/json
+// decodes no deeper value.
+const maxDepth = 30_000
+
 // copier is the state of one deep copy.
 type copier struct {
 	copies map[reference]reflect.Value // the copy of each reference seen so far, so that cycles end
 	shared bool                        // Some part of the value could not be copied.
+	depth  int                         // the references and interfaces on the way to the current part of the value
 
 	// For [Row] and [State].
 	memory   *Memory
@@ -47,7 +52,6 @@ type copier struct {
 
 	// For [Input].
 	forInput bool
-	depth    int // the references on the way to the current part of the value
 }
 
 // reference identifies a pointer, a map or a slice.
@@ -72,6 +76,9 @@ func (c *copier) detach(v reflect.Value) {
 	switch kind := v.Kind(); {
 	case IsFlat(v.Type()):
 		// v refers to no mutable memory.
+	case c.depth > maxDepth:
+		c.shared = true
+		c.unstored = true
 	case c.memory != nil && c.detachStored(v), c.forInput && c.detachForInput(v):
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
@@ -101,7 +108,11 @@ func (c *copier) detachElements(v reflect.Value) {
 // copyOf returns a deep copy of v, which need not be settable.
 func (c *copier) copyOf(v reflect.Value) reflect.Value {
 	fresh := variableOf(v)
+
+	c.depth++
 	c.detach(fresh)
+	c.depth--
+
 	return fresh
 }
 
@@ -113,6 +124,9 @@ func (c *copier) detachReference(v reflect.Value) {
 		v.Set(shallowCopy(v))
 		return
 	}
+
+	c.depth++
+	defer func() { c.depth-- }()
 
 	ref := referenceOf(v)
 	fresh, seen := c.copies[ref]

@@ -31,11 +31,10 @@ func (c *copier) detachForInput(v reflect.Value) (done bool) {
 		return hasLock(v.Type())
 	case kind == reflect.Array:
 		return false
-	case v.IsNil(), c.depth > maxDepth:
+	case v.IsNil():
 		return true
 	}
 
-	c.depth++
 	switch v = settable(v); v.Kind() {
 	case reflect.Interface:
 		if held := v.Elem(); held.Kind() != reflect.Pointer && !IsFlat(held.Type()) {
@@ -47,6 +46,5 @@ func (c *copier) detachForInput(v reflect.Value) (done bool) {
 			c.detachReference(v)
 		}
 	}
-	c.depth--
 	return true
 }

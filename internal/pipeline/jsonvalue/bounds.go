@@ -2,10 +2,8 @@ package jsonvalue
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"reflect"
-	"sync"
 )
 
 // The errors of [CheckBounds].
@@ -18,21 +16,47 @@ var (
 // JSON, but can form a cycle.
 const maxHops = 10 * MaxDepth
 
+// maxNested bounds the parts that [CheckNesting] visits. A few nodes that share their children can stand for more JSON than
+// any store holds, without being deep.
+const maxNested = 1 << 30
+
 // CheckBounds returns an error if the encoding of v is certain to exceed maxBytes or [MaxDepth]. It
 // stops at the first excess, so it is safe for huge and cyclic values. It underestimates, and cannot
-// see into types that marshal themselves, so check the encoding too.
+// see into most types that marshal themselves, so check the encoding too.
 func CheckBounds(v reflect.Value, maxBytes int) error {
-	b := budget(maxBytes)
+	b := budget{bytes: maxBytes}
 	return b.spendValue(v, 0, 0)
 }
 
-// budget is the number of bytes that the encoding may still take.
-type budget int
+// CheckNesting is [CheckBounds] for only those parts of v whose type [Nests]. encoding/json has no such check: it overflows
+// the stack on a deep value, and notices a cycle only after it has written it hundreds of times.
+func CheckNesting(v reflect.Value) error {
+	b := budget{bytes: maxNested, onlyNesting: true}
+	return b.spendValue(v, 0, 0)
+}
+
+// budget is the state of one check.
+type budget struct {
+	bytes       int  // what the encoding may still take
+	onlyNesting bool // Parts that cannot nest are skipped.
+
+	// landmark is a reference on the path to the current part. To meet it again proves a cycle. It is replaced each time the
+	// depth has doubled, so a cycle is found within a few rounds and without a set (Brent's algorithm).
+	landmark      reference
+	landmarkDepth int
+}
+
+// reference identifies a pointer, a map or a slice.
+type reference struct {
+	address uintptr
+	length  int
+	typ     reflect.Type
+}
 
 // take subtracts bytes from b, and fails if that exceeds the budget.
 func (b *budget) take(bytes int) error {
-	*b -= budget(bytes)
-	if *b < 0 {
+	b.bytes -= bytes
+	if b.bytes < 0 {
 		return ErrTooLong
 	}
 	return nil
@@ -50,35 +74,67 @@ func (b *budget) spendValue(v reflect.Value, levels, hops int) error {
 
 	l := layoutOf(v.Type())
 	switch kind := v.Kind(); {
+	case b.onlyNesting && !l.nests:
 	case l.raw:
 		return b.take(v.Len())
+	case l.opaque && l.nests && v.CanInterface():
+		parts, _ := PartsOf(v)
+		return b.spendValue(parts, levels, hops+1)
 	case l.opaque:
 		// The size is unknown.
 	case kind == reflect.String:
 		return b.take(v.Len())
-	case kind == reflect.Pointer, kind == reflect.Interface:
+	case kind == reflect.Interface:
 		return b.spendValue(v.Elem(), levels, hops+1)
 	case kind == reflect.Struct:
 		return b.spendFields(v, l, levels, hops)
-	case kind == reflect.Slice, kind == reflect.Array, kind == reflect.Map:
+	case kind == reflect.Array:
 		return b.spendElements(v, levels+1, hops)
+	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Map:
+		return b.spendReference(v, levels, hops)
 	}
 	return nil
 }
 
-// spendFields is spendValue for a struct. The fields of an embedded struct are at the same level as its own.
-func (b *budget) spendFields(v reflect.Value, l *layout, levels, hops int) error {
-	for _, i := range l.named {
-		if v.Field(i).IsZero() { // It may be omitted.
-			continue
-		}
-		if err := cmp.Or(b.spendValue(v.Field(i), levels+1, hops), b.take(1)); err != nil {
-			return err
-		}
+// spendReference is spendValue for a pointer, a slice or a map. Without the landmark, a cycle would be walked thousands of
+// times, with everything that hangs on it.
+func (b *budget) spendReference(v reflect.Value, levels, hops int) (err error) {
+	ref := reference{address: v.Pointer(), typ: v.Type()}
+	if v.Kind() == reflect.Slice {
+		ref.length = v.Len()
+	}
+	if ref == b.landmark {
+		return ErrTooDeep
 	}
 
-	for _, i := range l.embedded {
-		if err := b.spendValue(v.Field(i), levels, hops+1); err != nil {
+	outer, outerDepth := b.landmark, b.landmarkDepth
+	if depth := levels + hops; depth >= 2*outerDepth {
+		b.landmark, b.landmarkDepth = ref, depth
+	}
+
+	if v.Kind() == reflect.Pointer {
+		err = b.spendValue(v.Elem(), levels, hops+1)
+	} else {
+		err = b.spendElements(v, levels+1, hops)
+	}
+
+	b.landmark, b.landmarkDepth = outer, outerDepth
+	return err
+}
+
+// spendFields is spendValue for a struct. The fields of an embedded struct are at the same level as its own.
+func (b *budget) spendFields(v reflect.Value, l *layout, levels, hops int) error {
+	for _, f := range l.fields {
+		var err error
+		switch value := v.Field(f.index); {
+		case b.onlyNesting && !f.nests, f.isLeftOut(value):
+		case f.embedded:
+			err = b.spendValue(value, levels, hops+1)
+		default:
+			err = cmp.Or(b.spendValue(value, levels+1, hops), b.take(1))
+		}
+
+		if err != nil {
 			return err
 		}
 	}
@@ -91,7 +147,9 @@ func (b *budget) spendElements(v reflect.Value, levels, hops int) error {
 	switch {
 	case v.Kind() == reflect.Map:
 		for entries := v.MapRange(); err == nil && entries.Next(); {
-			err = b.spendValue(entries.Key(), levels, hops)
+			if !b.onlyNesting {
+				err = b.spendValue(entries.Key(), levels, hops)
+			}
 			if err == nil {
 				err = b.spendValue(entries.Value(), levels, hops)
 			}
@@ -102,37 +160,4 @@ func (b *budget) spendElements(v reflect.Value, levels, hops int) error {
 		}
 	}
 	return err
-}
-
-// layout is what CheckBounds needs to know about a type.
-type layout struct {
-	raw      bool  // The type is json.RawMessage or json.Number.
-	opaque   bool  // The type marshals itself.
-	named    []int // the indexes of a struct's encoded fields that are not embedded
-	embedded []int // the indexes of its embedded fields
-}
-
-var layouts sync.Map // of *layout, by reflect.Type
-
-func layoutOf(t reflect.Type) *layout {
-	if l, ok := layouts.Load(t); ok {
-		return l.(*layout)
-	}
-
-	isRaw := t == reflect.TypeFor[json.RawMessage]() || t == reflect.TypeFor[json.Number]()
-	l := &layout{raw: isRaw, opaque: hasAny(t, marshalers)}
-	if t.Kind() == reflect.Struct {
-		for field := range t.Fields() {
-			switch {
-			case field.Tag.Get("json") == "-":
-			case field.Anonymous, Embedded(field) != nil:
-				l.embedded = append(l.embedded, field.Index[0])
-			case field.IsExported():
-				l.named = append(l.named, field.Index[0])
-			}
-		}
-	}
-
-	layouts.Store(t, l)
-	return l
 }
