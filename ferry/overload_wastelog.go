@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/goferry/goferry/internal/pipeline/logkey"
 )
 
 const (
@@ -145,7 +147,7 @@ func (c wasteCounts) report(ctx context.Context, log *slog.Logger) {
 	case mostlyAbandoned:
 		log.LogAttrs(ctx, slog.LevelWarn, "wasted work: most batches finish after their callers have left",
 			slog.Int("abandoned", c.abandoned), slog.Int("inputs", c.inputs),
-			slog.Any("key", c.latest.Key), slog.Duration("wait", c.latest.Wait), slog.Duration("took", c.latestTook),
+			logkey.Attr(c.latest.Key), slog.Duration("wait", c.latest.Wait), slog.Duration("took", c.latestTook),
 			slog.String("advice", c.advice()))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/pipeline/logkey"
 	"github.com/goferry/goferry/internal/pipeline/sweeplog"
 	"github.com/goferry/goferry/projected"
 )
@@ -44,12 +45,12 @@ func (p *pipeline[S, I, Row]) warnOfFullRecord(ctx context.Context, key string, 
 	}
 
 	slog.WarnContext(ctx, "outbox: a record is too full for an input; shrink the state or the Window, or raise the store's limit",
-		"key", key, "stored_bytes", storedBytes, "refused_bytes", refusedBytes, "failed_commits", failed)
+		logkey.Attr(key), "stored_bytes", storedBytes, "refused_bytes", refusedBytes, "failed_commits", failed)
 }
 
 func warnOfMissingWindow(ctx context.Context, key string) {
 	slog.WarnContext(ctx, "outbox: a key was last written without a Window, so retries of its earlier inputs are applied again; "+
-		"stop any writers that have none", "key", key)
+		"stop any writers that have none", logkey.Attr(key))
 }
 
 // fallbackLog warns if the commit of [Atomic] always fails. No caller notices that, because the two writes take
@@ -80,7 +81,7 @@ func (l *fallbackLog) fellBack(ctx context.Context, key string, cause error) {
 
 	if duration, due := l.count(); due {
 		slog.WarnContext(ctx, "outbox: the commit of Atomic keeps failing, so each batch also takes the five requests",
-			"key", key, duration, "error", projected.Redact(cause.Error()))
+			logkey.Attr(key), duration, "error", projected.Redact(cause.Error()))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/logkey"
 	"github.com/goferry/goferry/internal/pipeline/redact"
 	"github.com/goferry/goferry/internal/pipeline/sweeplog"
 )
@@ -46,25 +47,25 @@ type sweepLogger[K, ID comparable] struct {
 func (l *sweepLogger[K, ID]) onVisit(key K, pending Projection[ID], err error) {
 	switch {
 	case failure.IsConflict(err):
-		l.log.Debug("another write came before the sweep", "key", key)
+		l.log.Debug("another write came before the sweep", logkey.Attr(key))
 	case errors.Is(err, ErrParked):
-		l.log.Warn("parked a key", "key", key, "error", redact.Error(err))
+		l.log.Warn("parked a key", logkey.Attr(key), "error", redact.Error(err))
 	case errors.Is(err, ErrBehind):
-		l.log.Debug("the view has come further", "key", key)
+		l.log.Debug("the view has come further", logkey.Attr(key))
 	case err != nil:
 		if l.quota.Take() {
-			l.log.Warn("sweeping failed", "key", key, "error", redact.Error(err))
+			l.log.Warn("sweeping failed", logkey.Attr(key), "error", redact.Error(err))
 		}
 	case len(pending) > 0:
 		if l.quota.Take() {
-			l.log.Info("still pending after a sweep", "key", key, "entries", len(pending), "causes", sweeplog.Causes(pending, Redact))
+			l.log.Info("still pending after a sweep", logkey.Attr(key), "entries", len(pending), "causes", sweeplog.Causes(pending, Redact))
 		}
 		if length, due := l.lasting.Fail(key, pending); due {
-			l.log.Warn("the rows of a key keep failing", "key", key, length, "rows", len(pending), "causes", sweeplog.Causes(pending, Redact))
+			l.log.Warn("the rows of a key keep failing", logkey.Attr(key), length, "rows", len(pending), "causes", sweeplog.Causes(pending, Redact))
 		}
 	default:
 		l.lasting.Succeed(key)
-		l.log.Debug("swept", "key", key)
+		l.log.Debug("swept", logkey.Attr(key))
 	}
 }
 
@@ -97,6 +98,6 @@ func (l *sweepLogger[K, ID]) warnStuck(stuck Stuck) {
 	}
 
 	if l.quota.Take() {
-		l.log.Warn("a visit is stuck", "key", stuck.Key, took)
+		l.log.Warn("a visit is stuck", logkey.Attr(stuck.Key), took)
 	}
 }

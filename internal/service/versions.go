@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/pipeline/logkey"
 )
 
 // This file handles keys whose state was stored by a build with another Definition.Version: see
@@ -126,7 +127,7 @@ func (s *Service) sampleVersions(ctx context.Context) {
 
 			first := s.unusableKey.CompareAndSwap(nil, &key)
 			if first {
-				s.model.Logger.ErrorContext(ctx, "goferry: this build cannot use trimmed keys of another version", "key", key, "error", err)
+				s.model.Logger.ErrorContext(ctx, "goferry: this build cannot use trimmed keys of another version", logkey.Attr(key), "error", err)
 			}
 		})
 	}

@@ -123,7 +123,7 @@ func (c *Copy) Check(ctx context.Context) error {
 		return nil
 	}
 	return c.foreign(ctx, func(_ context.Context, _ sort, key string) error {
-		return fmt.Errorf("%q: %w", key, ErrForeign)
+		return fmt.Errorf("%s: %w", failure.Quote(key), ErrForeign)
 	})
 }
 
@@ -189,7 +189,7 @@ func (c *Copy) one(ctx context.Context, key string, attempt func(context.Context
 			c.Differs(key, err)
 			return nil
 		case err != nil:
-			return fmt.Errorf("%q: %w", key, err)
+			return fmt.Errorf("%s: %w", failure.Quote(key), err)
 		case same:
 			return nil
 		}
