@@ -84,20 +84,20 @@ func (b *budget) spendValue(v reflect.Value, levels, hops int) error {
 		// The size is unknown.
 	case kind == reflect.String:
 		return b.take(v.Len())
-	case kind == reflect.Interface:
+	case l.nests && (kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Map):
+		return b.spendReference(v, levels, hops)
+	case kind == reflect.Pointer, kind == reflect.Interface:
 		return b.spendValue(v.Elem(), levels, hops+1)
 	case kind == reflect.Struct:
 		return b.spendFields(v, l, levels, hops)
-	case kind == reflect.Array:
+	case kind == reflect.Slice, kind == reflect.Array, kind == reflect.Map:
 		return b.spendElements(v, levels+1, hops)
-	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Map:
-		return b.spendReference(v, levels, hops)
 	}
 	return nil
 }
 
-// spendReference is spendValue for a pointer, a slice or a map. Without the landmark, a cycle would be walked thousands of
-// times, with everything that hangs on it.
+// spendReference is spendValue for a pointer, a slice or a map that can be part of a cycle. Without the landmark, the cycle
+// would be walked thousands of times, with everything that hangs on it.
 func (b *budget) spendReference(v reflect.Value, levels, hops int) (err error) {
 	ref := reference{address: v.Pointer(), typ: v.Type()}
 	if v.Kind() == reflect.Slice {
@@ -127,7 +127,8 @@ func (b *budget) spendFields(v reflect.Value, l *layout, levels, hops int) error
 	for _, f := range l.fields {
 		var err error
 		switch value := v.Field(f.index); {
-		case b.onlyNesting && !f.nests, f.isLeftOut(value):
+		case b.onlyNesting && !f.nests, value.IsZero(): // A zero value may be omitted.
+		case f.nests && f.isOmitted(value): // It may well refer to its owner.
 		case f.embedded:
 			err = b.spendValue(value, levels, hops+1)
 		default:

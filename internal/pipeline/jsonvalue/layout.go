@@ -22,9 +22,9 @@ type field struct {
 	omits    func(reflect.Value) bool // the field's [Omission]
 }
 
-// isLeftOut reports whether v, the value of f, may be missing from the encoding.
-func (f field) isLeftOut(v reflect.Value) bool {
-	return v.IsZero() || f.omits != nil && v.CanInterface() && f.omits(v)
+// isOmitted reports whether the tag of f leaves out its value v.
+func (f field) isOmitted(v reflect.Value) bool {
+	return f.omits != nil && v.CanInterface() && f.omits(v)
 }
 
 var layouts sync.Map // of *layout, by reflect.Type
