@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 )
 
@@ -53,7 +54,12 @@ func TestFailures(t *testing.T) {
 		}
 	})
 	all, replace := db.Texts()
-	used := storetest.Failures(t, db.Engine("test"), db.Kinds, &breakable{all, replace, &failed})
+	statements := &breakable{all, replace, &failed}
+	used := storetest.Failures(t, db.Engine("test"), db.Kinds, statements)
+
+	statements.Break(func(name string) bool { return name == "putSingles" }) // Failures puts only several rows.
+	used["putSingles"] = db.Engine("test").Put(t.Context(), "k", []durable.StoredRow{{ID: "a", Body: []byte("{}")}}) != nil
+
 	for name := range all {
 		if !used[name] && name != "update" && name != "settle" && name != "takeTurn" && name != "locked" && name != "checkWitnesses" { // These are for concurrent writes and deliveries.
 			t.Errorf("no operation uses the statement %s", name)

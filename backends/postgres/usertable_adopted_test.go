@@ -71,6 +71,10 @@ func TestAnAdoptedTableRefusesAKeyWithoutAStateByHand(t *testing.T) {
 	s := newStockTable(t, plainMovements+olderMovements, nil)
 	s.bookAfterCounting("SCHEMA.movement", "k", "a")
 
+	onlyRejections := `{"rowsInTable":true,"version":1,"order":{"noState":true}}`
+	s.run("INSERT INTO SCHEMA.record (kind, key, fence, behind, body) VALUES ('stock', 'rejected', 1, false, '" + onlyRejections + "')")
+	assert.Contains(t, fmt.Sprint(assert.Err(s.submit(sharedKeys, "rejected", movementOf("a")))), "outbox.StartFrom")
+
 	for name, config := range judgingConfigs {
 		_, err := s.submit(config, "idle", movementOf(name))
 		assert.Contains(t, fmt.Sprint(err), "outbox.StartFrom", "attempts: 1)")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -28,14 +27,14 @@ func eraseCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "delete", Usage: "erase the state and the entries of a service's key", ArgsUsage: "STORE KEY",
 		Description: "It refuses while a view or a message of the key is pending. The key's name and IDs stay until -purge.",
-		Flags: []cli.Flag{kindFlag, force(),
+		Flags: []cli.Flag{kindFlag(), force(),
 			&cli.BoolFlag{Name: "purge", Usage: "remove the name and IDs of a key that is already deleted"},
 		},
 		Action: on(deleteKey),
 	}, {
 		Name: "trim", Usage: "erase the entries of a service's key below an offset", ArgsUsage: "STORE KEY OFFSET",
 		Description: "The state, the IDs and the last entry stay. It stops at an entry that a view still needs.",
-		Flags: []cli.Flag{kindFlag, force(),
+		Flags: []cli.Flag{kindFlag(), force(),
 			&cli.IntFlag{Name: "state-version", Usage: "the Definition.Version `N` of the running service; required", HideDefault: true},
 		},
 		Action: on(trimKey),
@@ -43,7 +42,7 @@ func eraseCommands() []*cli.Command {
 		Name: "drop", Usage: "delete the checkpoints of a view that no process has any more", ArgsUsage: "STORE VIEW",
 		Description: "It refuses, even with -force, while a route has stored commands to deliver.\n" +
 			"The view's own rows stay. A process that still has the view registers it again, and delivers the whole history, unless it is a route.",
-		Flags:  []cli.Flag{kindFlag, force()},
+		Flags:  []cli.Flag{kindFlag(), force()},
 		Action: on(dropView),
 	}}
 }
@@ -152,15 +151,15 @@ func deleteKey(ctx context.Context, s *session) error {
 		return err
 	}
 	fmt.Fprintln(s.Root().Writer, name, outcome)
-	scrub(ctx, key)
-	return nil
+	return scrub(ctx, key)
 }
 
-// scrub only warns, because the erasure has succeeded, and a backup may be holding the file.
-func scrub(ctx context.Context, key erase.Key) {
+// scrub fails if the database's files may keep the erased data, as they do while a backup is reading.
+func scrub(ctx context.Context, key erase.Key) error {
 	if err := erase.Scrub(ctx, key.Engine, storeRetry); err != nil {
-		fmt.Fprintln(os.Stderr, "ferryctl: warning: the database keeps copies until a later trim or delete:", escape(err.Error()))
+		return fmt.Errorf("the database keeps copies until a later trim or delete succeeds: %w", err)
 	}
+	return nil
 }
 
 // checkRoutes fails if a route or a timer of any service may still deliver to key. Timers come last,
@@ -211,8 +210,7 @@ func trimKey(ctx context.Context, s *session) error {
 	if fmt.Fprintln(s.Root().Writer, name, "starts at offset", first); first < before {
 		fmt.Fprintln(s.Root().Writer, "the last entry stays, with its command and events")
 	}
-	scrub(ctx, key)
-	return nil
+	return scrub(ctx, key)
 }
 
 func dropView(ctx context.Context, s *session) error {

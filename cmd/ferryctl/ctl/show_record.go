@@ -23,6 +23,7 @@ type showRecordJSON struct {
 	State   json.RawMessage `json:"state,omitempty"`
 	Waiting rowsJSON        `json:"waiting,omitzero"`
 	Window  rowsJSON        `json:"window,omitzero"`
+	Order   json.RawMessage `json:"order,omitempty"`
 
 	Body  *payloadJSON `json:"body,omitempty"`
 	View  *payloadJSON `json:"view,omitempty"`
@@ -74,8 +75,6 @@ func showRecord(ctx context.Context, s *session) error {
 		return s.notFound("log")
 	case len(kinds) > 1:
 		return usagef("several kinds have a record %s: choose one of %s with -kind", quoteKey(s.args[0]), quotedList(kinds))
-	case s.Int("limit") < 0:
-		return usagef("-limit is negative")
 	}
 
 	out, err := s.readRecord(ctx, kinds[0])
@@ -124,7 +123,7 @@ func (out *showRecordJSON) setBody(stored []byte, limit int) {
 		return
 	}
 
-	out.Version, out.State = body.Version, body.State
+	out.Version, out.State, out.Order = body.Version, body.State, body.Order
 	out.Window = latestRows(body.windowRows(), limit)
 
 	// A projection clears the marker and leaves the body, so the outbox of a settled record has rows that are written.
@@ -169,9 +168,12 @@ func (out *showRecordJSON) text(w io.Writer) {
 	fmt.Fprintf(w, "%s: a record that is %s\n", out.Kind, status)
 	out.RowsInTable.printNote(w, out.Kind)
 
-	if out.Body != nil {
+	switch {
+	case out.Body != nil:
 		fmt.Fprintln(w, "body", out.Body)
-	} else {
+	case out.State == nil:
+		fmt.Fprintf(w, "version %d\nno state: the key has only had rejections\n", out.Version)
+	default:
 		fmt.Fprintf(w, "version %d\nstate %s\n", out.Version, out.State)
 	}
 	if out.View != nil {
