@@ -7,7 +7,7 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/landed"
 )
 
-// A rejected input has no row, so whoever meets it again would decide it behind the inputs that followed it. This file has
+// A rejected input has no row, so a call that meets it again would decide it behind the inputs that followed it. This file has
 // what the record remembers to prevent that. See projected/DESIGN.md#order-after-a-lost-reply.
 
 const (
@@ -85,7 +85,9 @@ func (p *pipeline[S, I, Row]) earlierRejection(r Record[S, Row], input I) (earli
 	if _, accepted := r.find(id); accepted {
 		return earlier, false
 	}
-	if earlier, found = r.rejected.Find(id); found {
+
+	earlier, found = r.rejected.Find(id)
+	if found {
 		return earlier, true
 	}
 	return r.order.Rejected.find(id)
@@ -100,10 +102,11 @@ func (p *pipeline[S, I, Row]) repeat(
 		return earlier
 	}
 
-	var copied bool
-	if r.State, copied = deepcopy.State(p.memory, r.State); !copied {
+	state, copied := deepcopy.State(p.memory, r.State)
+	if !copied {
 		return earlier
 	}
+	r.State = state
 
 	_, result, _ := step(r, input)
 	if result.Rejection != nil && earlier.matches(result.Rejection) {

@@ -12,7 +12,7 @@ import (
 
 // This file pages rows that have numbers, by which the database can select a page.
 //
-// A number alone would not do as the cursor, because a copy of the store numbers the rows anew. So the cursor also has
+// A number alone would not do as the cursor, because a copy of the store renumbers the rows. So the cursor also has
 // landmarks. Each page is read together with the rows before it, and these usually confirm the number. If they do not,
 // the rows have been renumbered or removed, and the landmarks are looked for among all IDs of the key.
 
