@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270105100127-72b6d7b96f2f
+	github.com/goferry/goferry v0.0.0-20270105121456-a87ec7ccda2d
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270105100127-72b6d7b96f2f
+	github.com/goferry/goferry v0.0.0-20270105121456-a87ec7ccda2d
 	modernc.org/sqlite v1.62.0
 )
 

@@ -13,8 +13,8 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20270105100127-72b6d7b96f2f
-	github.com/goferry/goferry/backends/etcd v0.0.0-20270105082114-1422a103aefd
+	github.com/goferry/goferry v0.0.0-20270105121456-a87ec7ccda2d
+	github.com/goferry/goferry/backends/etcd v0.0.0-20270105121456-a87ec7ccda2d
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/goleak v1.3.0
 )
