@@ -16,10 +16,11 @@ const (
 	maxRejections = 256 // The default of MaxBatch.
 
 	maxTextBytes  = 100
-	maxTextsBytes = 4500 // With the digests, the field stays below 10 kB.
+	maxTextsBytes = 3600 // With the digests, the field stays below 10 kB.
 
 	digestBytes = 11
-	causeBytes  = 6
+	causeBytes  = 2 * errorBytes
+	errorBytes  = 5
 )
 
 // digestOf returns 64 bits of a hash, as digestBytes characters. An ID itself may be long, or not be valid text.
@@ -46,27 +47,38 @@ func (d digests) last(n int) digests {
 // rejection is what a record keeps of a rejected input. As an error, it stands for that of the step.
 type rejection struct {
 	id    string // a digest
-	cause string // a shorter one, of the text of the innermost error
+	cause string // shorter ones, of the texts of the first and the last innermost error
 	text  string // It is empty if there was no room for it.
 }
 
 func newRejection(id string, err error) rejection {
-	return rejection{id: digestOf(id), cause: causeOf(innermost(err).Error()), text: storableText(err)}
+	return rejection{id: digestOf(id), cause: causeOf(err), text: storableText(err)}
 }
 
-func causeOf(text string) string { return digestOf(text)[:causeBytes] }
+// causeOf stands for the errors that err wraps. A sentinel is usually the only one, or the first or the last of several.
+func causeOf(err error) string {
+	inner := innermost(err)
+	return errorDigest(inner[0].Error()) + errorDigest(inner[len(inner)-1].Error())
+}
 
-// innermost follows the first of several errors that err may wrap.
-func innermost(err error) error {
-	inner := errors.Unwrap(err)
-	if joined, ok := err.(interface{ Unwrap() []error }); ok && len(joined.Unwrap()) > 0 {
-		inner = joined.Unwrap()[0]
+func errorDigest(text string) string { return digestOf(text)[:errorBytes] }
+
+// innermost returns the errors in the tree of err that wrap no other. There is at least one.
+func innermost(err error) (leaves []error) {
+	wrapped := []error{errors.Unwrap(err)}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		wrapped = joined.Unwrap()
 	}
 
-	if inner == nil {
-		return err
+	for _, inner := range wrapped {
+		if inner != nil {
+			leaves = append(leaves, innermost(inner)...)
+		}
 	}
-	return innermost(inner)
+	if len(leaves) == 0 {
+		return []error{err}
+	}
+	return leaves
 }
 
 // storableText returns the beginning of the text of err, in a form that every store takes.
@@ -89,19 +101,22 @@ func (r rejection) Error() string {
 	return r.text
 }
 
-// Is compares by text, with the step's error and with the innermost one that it wraps.
+// Is compares by text, with the step's error and with its cause.
 func (r rejection) Is(target error) bool {
 	text := target.Error()
-	return causeOf(text) == r.cause || r.text != "" && r.text == text
+	digest := errorDigest(text)
+	return strings.HasPrefix(r.cause, digest) || strings.HasSuffix(r.cause, digest) || r.text != "" && r.text == text
 }
 
 // matches reports whether err is the same error, as far as r can tell.
 func (r rejection) matches(err error) bool {
-	return causeOf(innermost(err).Error()) == r.cause && (r.text == "" || r.text == storableText(err))
+	return causeOf(err) == r.cause && (r.text == "" || r.text == storableText(err))
 }
 
 // isItsCause reports whether the text is that of the innermost error, as for a sentinel.
-func (r rejection) isItsCause() bool { return r.text != "" && causeOf(r.text) == r.cause }
+func (r rejection) isItsCause() bool {
+	return r.text != "" && strings.Repeat(errorDigest(r.text), 2) == r.cause
+}
 
 // rejections is a list whose items are the three fields of a [rejection]. An item may have sameText in place of its text.
 type rejections string

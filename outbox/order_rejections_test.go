@@ -132,6 +132,9 @@ func TestRejectionsTakeLessThan10kB(t *testing.T) {
 	}{
 		"a sentinel":    {func(Account, Payment) error { return outboxtest.ErrOverdrawn }, true},
 		"joined errors": {func(_ Account, p Payment) error { return errors.Join(outboxtest.ErrOverdrawn, errors.New(p.ID)) }, false},
+		"the last of two": {func(_ Account, p Payment) error {
+			return fmt.Errorf("%w: %w", errors.New(p.ID), outboxtest.ErrOverdrawn)
+		}, false},
 		"long texts that JSON escapes": {func(_ Account, p Payment) error {
 			return fmt.Errorf("%s\x00\n\xff%s: %w", p.ID, strings.Repeat("<é", 1000), outboxtest.ErrOverdrawn)
 		}, false},

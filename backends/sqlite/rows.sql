@@ -20,4 +20,6 @@ SELECT
 		WHEN json_remove(document, '$.outbox', '$.version', '$.state', '$.window', '$.order') <> '{}' THEN NULL
 		WHEN json_type(document, '$.version') = 'integer' AND document ->> 'version' > 0 THEN document -> 'state'
 	END AS state
-FROM (SELECT kind, key, body, CAST(body AS TEXT) AS document FROM record);
+FROM (SELECT kind, key, body, CAST(body AS TEXT) AS document FROM record)
+-- A key that has only had rejections has no state yet.
+WHERE CASE WHEN instr(body, x'00') = 0 AND json_valid(document) THEN json_type(document, '$.order.noState') IS NULL ELSE 1 END;

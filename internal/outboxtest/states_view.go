@@ -41,6 +41,9 @@ func (v StatesView) showsEachOutbox(t *testing.T) {
 
 	assert.Value(inTwoSteps.Fold.Provide(store).Call(t.Context(), "waiting", payments))
 	assert.Equal(t, v.state("accounts", "waiting"), want)
+
+	WriteFormat2(t, outbox.OnEngine[Receipt](v.Kind("imports")))
+	assert.Equal(t, v.Query("SELECT min(key) FROM goferry_states WHERE kind = 'imports'"), "opened") // "new" has no state.
 }
 
 func (v StatesView) takesAnyBody(t *testing.T) {
@@ -74,7 +77,7 @@ func (v StatesView) takesAnyBody(t *testing.T) {
 			t.Errorf("%s: got the state %.50q, want %q", key, got, test.want)
 		}
 	}
-	assert.Equal(t, v.Query("SELECT CAST(count(*) AS text) FROM goferry_states WHERE state ->> 'Cents' IS NOT NULL"), "4")
+	assert.Equal(t, v.Query("SELECT CAST(count(*) AS text) FROM goferry_states WHERE state ->> 'Cents' IS NOT NULL"), "5")
 }
 
 // comparesWithRows runs the query of the manual.

@@ -34,7 +34,7 @@ func (s *Service) Follow(ctx context.Context, key string, next int64, yield func
 			return err
 		}
 		if s.wasPurged(next, last, rows) {
-			return fmt.Errorf("%w: cannot follow from offset %d, because the log was removed", ErrTrimmed, next)
+			return fmt.Errorf("%w: cannot follow from offset %d, because the log was removed or is shorter", ErrTrimmed, next)
 		}
 
 		for _, row := range rows {

@@ -143,6 +143,10 @@ func (m meter) set(n int) {
 }
 
 func cleanup(ctx context.Context, s *session) error {
+	if s.IsSet("retention") && s.Duration("retention") < 24*time.Hour {
+		return usagef("-retention must be at least 24h")
+	}
+
 	got, err := s.queue.Cleanup(ctx, sheets.CleanupOptions{MinRetention: s.Duration("retention"), DiscardConflictsAfter: s.Duration("discard-conflicts")})
 	if err == nil {
 		s.printf("removed %d rows, redacted %d\n", got.Removed, got.Redacted)

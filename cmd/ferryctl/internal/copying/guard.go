@@ -152,10 +152,21 @@ func (g *Guarded) storeReceipt(ctx context.Context, r receipt) error {
 	return err
 }
 
-// recordVersion returns a text that changes with every write to the target's record.
+// recordVersion returns a text that changes with every write to the target's record. It covers the rows too, because an
+// expiry leaves the record alone, and a copy would bring them back.
 func (c *Copy) recordVersion(ctx context.Context, key string) (string, error) {
 	held, err := c.To.Read(ctx, key)
-	return fmt.Sprintf("record %d %x", held.Fence, sha256.Sum256(held.Body)), err
+	if err != nil {
+		return "", err
+	}
+	rows, err := c.To.Rows(ctx, key)
+
+	hash := sha256.New()
+	hash.Write(held.Body)
+	for _, row := range rows {
+		fmt.Fprintf(hash, "%q", row.ID)
+	}
+	return fmt.Sprintf("record %d %x", held.Fence, hash.Sum(nil)), err
 }
 
 // version returns a text that changes with every write to the target's log. It has the checkpoints too, because a

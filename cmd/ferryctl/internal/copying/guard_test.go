@@ -58,6 +58,11 @@ var uses = map[string]func(t *testing.T, e kind){
 	"a deletion": func(t *testing.T, e kind) {
 		assert.Must(t, e.Delete(t.Context(), "plain", assert.Value(e.Read(t.Context(), "plain")).Fence))
 	},
+	"an expiry": func(t *testing.T, e kind) {
+		fence := assert.Value(e.Read(t.Context(), "rows")).Fence
+		rows := assert.Value(e.Rows(t.Context(), "rows"))
+		assert.Must(t, e.RemoveRows(t.Context(), "rows", fence, []string{rows[0].ID}))
+	},
 	"a trim": func(t *testing.T, e kind) {
 		_, _, err := e.TrimLog(t.Context(), "log", 1)
 		assert.Must(t, err)
