@@ -145,9 +145,9 @@ func (b *batch[S, I, Row]) agrees(clean *shadow[S, Row], record Record[S, Row], 
 // stepUndoingRejections starts again after each rejection: from the state that it has saved at the rejection before, and without
 // the rejected input. It returns false if the step changes an input's memory, because that input cannot be applied twice.
 func (b *batch[S, I, Row]) stepUndoingRejections() (Record[S, Row], bool) {
-	saved, start := b.read, 0     // saved is the record ahead of the input at start.
-	rejected := len(b.Inputs)     // The input that is known to be rejected, if it is less.
-	var noted rowsByID[rejection] // What the record had noted once it had rejected that input.
+	saved, start := b.read, 0 // saved is the record ahead of the input at start.
+	rejected := len(b.Inputs) // The input that is known to be rejected, if it is less.
+	var noted batchRejections // What the record had noted once it had rejected that input.
 
 	for !b.backup.Changed() {
 		next, err := b.p.rewound(saved)

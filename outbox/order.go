@@ -36,6 +36,13 @@ type storedOrder struct {
 	NoState bool `json:"noState,omitempty"`
 }
 
+// batchOrder is what a batch notes in a [Record], for its commit.
+type batchOrder struct {
+	rejected    batchRejections // of SubmitInOrder
+	needsProof  bool
+	onlyRejects bool // No input has changed the record.
+}
+
 // orderMemory returns the functions through which the fold uses the field.
 func (p *pipeline[S, I, Row]) orderMemory() *landed.Memory[I, Record[S, Row], Result[Row]] {
 	memory := &landed.Memory[I, Record[S, Row], Result[Row]]{
@@ -68,8 +75,7 @@ func (p *pipeline[S, I, Row]) stepInOrder(
 	}
 
 	if result.Rejection != nil {
-		id := p.id(input)
-		r.rejected = r.rejected.Add(id, newRejection(id, result.Rejection), unbounded)
+		r.rejected = r.rejected.adding(p.id(input), result.Rejection)
 	}
 	return r, result, false
 }
@@ -77,7 +83,7 @@ func (p *pipeline[S, I, Row]) stepInOrder(
 // earlierRejection looks for input among the rejections of the record and of the batch. An input that has been accepted since is
 // a duplicate instead.
 func (p *pipeline[S, I, Row]) earlierRejection(r Record[S, Row], input I) (earlier rejection, found bool) {
-	if r.order.Rejected == "" && !r.hasRejected() || r.findErr != nil {
+	if r.order.Rejected == "" && r.rejected.isEmpty() || r.findErr != nil {
 		return earlier, false
 	}
 
@@ -86,7 +92,7 @@ func (p *pipeline[S, I, Row]) earlierRejection(r Record[S, Row], input I) (earli
 		return earlier, false
 	}
 
-	earlier, found = r.rejected.Find(id)
+	earlier, found = r.rejected.find(id)
 	if found {
 		return earlier, true
 	}
@@ -115,39 +121,31 @@ func (p *pipeline[S, I, Row]) repeat(
 	return earlier
 }
 
-// hasRejected reports whether the batch that has led to r has new rejections to store.
-func (r Record[S, Row]) hasRejected() bool { return r.rejected != rowsByID[rejection]{} }
-
 // hasState reports whether the key has a state of its own. One that has only had rejections is still new.
 func (r Record[S, Row]) hasState() bool { return r.token != "" && !r.order.NoState }
 
 func withProof[S, Row any](next Record[S, Row], changed bool) (_ Record[S, Row], mustWrite bool) {
 	next.needsProof = true
 	next.onlyRejects = !changed
-	return next, next.hasRejected()
+	return next, !next.rejected.isEmpty()
 }
 
-// withNextOrder returns next with the field that its commit is to store.
-func withNextOrder[S, Row any](read, next Record[S, Row]) Record[S, Row] {
-	order, version := read.order, read.version+1
-	if version-order.RejectedAt > orderLasts {
-		order.Rejected, order.RejectedAt = "", 0
+// next returns the field of the record with this version. commit is "" unless that needs a proof.
+func (o storedOrder) next(version int64, commit string, rejected batchRejections) storedOrder {
+	if version-o.RejectedAt > orderLasts {
+		o.Rejected, o.RejectedAt = "", 0
 	}
-	if version-max(order.At, order.DroppedAt) > orderLasts {
-		order = storedOrder{}
+	if version-max(o.At, o.DroppedAt) > orderLasts {
+		o = storedOrder{}
 	}
 
-	if next.needsProof {
-		order.Commits, order.At = order.Commits.adding(commitID(read, next)).last(maxCommits), version
+	if commit != "" {
+		o.Commits, o.At = o.Commits.adding(commit).last(maxCommits), version
 	}
-	if next.hasRejected() {
-		order.Rejected, order.RejectedAt = order.Rejected.adding(next.rejected), version
+	if !rejected.isEmpty() {
+		o.Rejected, o.RejectedAt = o.Rejected.adding(rejected), version
 	}
-	order.NoState = next.onlyRejects && !read.hasState()
-
-	next.order = order
-	next.needsProof, next.onlyRejects, next.rejected = false, false, rowsByID[rejection]{}
-	return next
+	return o
 }
 
 // shrunk returns the field of the record with this version, after it has forgotten the older half of its rejections, or else
@@ -170,10 +168,11 @@ func (o storedOrder) shrunk(version int64, rejections int) storedOrder {
 	return o
 }
 
-// commitID identifies the commit that turns read into next. Whichever process makes it, the key passes through the same states.
-func commitID[S, Row any](read, next Record[S, Row]) string {
-	text := strconv.AppendQuote(nil, read.token)
-	for _, ids := range [][]string{addedIDs(read, next), next.rejected.IDs()} {
+// commitID identifies the commit that replaces the record with this token. Whichever process makes it, the key passes through
+// the same states.
+func commitID(token string, accepted []string, rejected batchRejections) string {
+	text := strconv.AppendQuote(nil, token)
+	for _, ids := range [][]string{accepted, rejected.ids()} {
 		text = append(text, ';')
 		for _, id := range ids {
 			text = strconv.AppendQuote(text, id)
@@ -182,21 +181,20 @@ func commitID[S, Row any](read, next Record[S, Row]) string {
 	return digestOf(string(text))
 }
 
-func addedIDs[S, Row any](read, next Record[S, Row]) []string {
-	return next.outbox.IDs()[len(read.outbox.IDs()):]
-}
+func addedIDs[Row any](read, next rowsByID[Row]) []string { return next.IDs()[len(read.IDs()):] }
 
 // hasLanded is the landed.Proof of the fold.
 func hasLanded[S, Row any](_ Table[Row], read, next, now Record[S, Row]) []string {
-	if !now.order.Commits.has(commitID(read, next)) {
+	added := append([]string{}, addedIDs(read.outbox, next.outbox)...)
+	if !now.order.Commits.has(commitID(read.token, added, next.rejected)) {
 		return nil
 	}
-	return append([]string{}, addedIDs(read, next)...)
+	return added
 }
 
 // mayHaveForgotten reports whether now has all that next has added to read, after writes that may have dropped the proof.
 func mayHaveForgotten[S, Row any](read, next, now Record[S, Row]) bool {
-	for _, id := range addedIDs(read, next) {
+	for _, id := range addedIDs(read.outbox, next.outbox) {
 		if _, stored := now.find(id); !stored {
 			return false
 		}

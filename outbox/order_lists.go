@@ -118,6 +118,31 @@ func (r rejection) isItsCause() bool {
 	return r.text != "" && strings.Repeat(errorDigest(r.text), 2) == r.cause
 }
 
+// batchRejections is the new rejections of a batch, by ID. It is immutable, and its zero value is empty.
+//
+// It hides its type and is not inlined, or every program would compile a second [rowsByID]: see outbox/DESIGN.md#compile-time.
+type batchRejections struct{ byID any }
+
+//go:noinline
+func (b batchRejections) adding(id string, err error) batchRejections {
+	byID, _ := b.byID.(rowsByID[rejection])
+	return batchRejections{byID.Add(id, newRejection(id, err), unbounded)}
+}
+
+//go:noinline
+func (b batchRejections) find(id string) (rejection, bool) {
+	byID, _ := b.byID.(rowsByID[rejection])
+	return byID.Find(id)
+}
+
+//go:noinline
+func (b batchRejections) ids() []string {
+	byID, _ := b.byID.(rowsByID[rejection])
+	return byID.IDs()
+}
+
+func (b batchRejections) isEmpty() bool { return b.byID == nil }
+
 // rejections is a list whose items are the three fields of a [rejection]. An item may have sameText in place of its text.
 type rejections string
 
@@ -165,10 +190,10 @@ func (list rejections) all() []rejection {
 }
 
 // adding returns the latest of list and the rejections of a batch. It keeps all of the latter, however many they are.
-func (list rejections) adding(batch rowsByID[rejection]) rejections {
-	all, ids := list.all(), batch.IDs()
+func (list rejections) adding(batch batchRejections) rejections {
+	all, ids := list.all(), batch.ids()
 	for _, id := range ids {
-		r, _ := batch.Find(id)
+		r, _ := batch.find(id)
 		all = append(all, r)
 	}
 	return listOf(all[max(len(all)-max(maxRejections, len(ids)), 0):])
