@@ -22,7 +22,9 @@ var (
 )
 
 // endsTheCall reports whether err is one of the errors above. Another attempt would know no more.
-func endsTheCall(err error) bool { return err == errOrderUnknown || err == errOrderUnclear }
+func endsTheCall(err error) bool {
+	return errors.Is(err, errOrderUnknown) || errors.Is(err, errOrderUnclear)
+}
 
 // remembers reports whether the record keeps a rejection of the input at index i.
 func (c *call[R, E, K, I, ID, S, O]) remembers(i int) bool {

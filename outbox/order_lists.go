@@ -66,7 +66,7 @@ func errorDigest(text string) string { return digestOf(text)[:errorBytes] }
 // innermost returns the errors in the tree of err that wrap no other. There is at least one.
 func innermost(err error) (leaves []error) {
 	wrapped := []error{errors.Unwrap(err)}
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+	if joined, ok := any(err).(interface{ Unwrap() []error }); ok {
 		wrapped = joined.Unwrap()
 	}
 

@@ -94,8 +94,10 @@ func TestAnImportIntoAnAdoptedTable(t *testing.T) {
 
 			// A restarted reader repeats the chunk. The balance would now cover the declined line, and the account exists.
 			d.run("INSERT INTO account VALUES ('new', 0)")
-			assert.Must(t, importer.Run(t.Context(), d.openImport(config, &waiting), &topic{lines: source.lines}))
-			assert.EqualSlices(t, d.imported(), slices.Insert(want, 2, "unknown 7 7 0"))
+			restarted := &topic{lines: source.lines}
+			assert.Must(t, importer.Run(t.Context(), d.openImport(config, &waiting), restarted))
+			assert.EqualSlices(t, d.imported(), want)
+			assert.ErrorIs(t, restarted.aside["unknown"], ErrUnknown)
 			d.checkBooks()
 
 			d.runScriptWith("leave.sql", "ALTER TABLE entry ENABLE TRIGGER add_cents")
@@ -155,6 +157,10 @@ func (s *topic) Next(context.Context) ([]importer.Line, error) {
 	}
 	s.aside = map[string]error{}
 	return s.lines, nil
+}
+
+func (s *topic) NotAside(_ context.Context, chunk []importer.Line) ([]importer.Line, error) {
+	return slices.DeleteFunc(slices.Clone(chunk), func(line importer.Line) bool { return s.aside[line.ID] != nil }), nil
 }
 
 func (s *topic) SetAside(_ context.Context, line importer.Line, cause error) error {
