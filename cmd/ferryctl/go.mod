@@ -3,10 +3,10 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270105121456-a87ec7ccda2d
+	github.com/goferry/goferry v0.0.0-20270105123837-67140fb3cb63
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270105121456-a87ec7ccda2d
-	github.com/goferry/goferry/backends/postgres v0.0.0-20270105121456-a87ec7ccda2d
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20270105121456-a87ec7ccda2d
+	github.com/goferry/goferry/backends/postgres v0.0.0-20270105123837-67140fb3cb63
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20270105123837-67140fb3cb63
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/schollz/progressbar/v3 v3.19.1
