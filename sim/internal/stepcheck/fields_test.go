@@ -46,8 +46,9 @@ func TestEveryFieldOfAPipelineIsConsidered(t *testing.T) {
 	considered := map[reflect.Type][]string{
 		reflect.TypeOf(write.Fold): {
 			"ID", "Read", "ReadFor", "Refs", "Guess", "Step", "Write", "proofSlot", "proof", "memory", // They are carried over.
-			"Retry",   // The kit has its own schedules.
-			"stepper", // It undoes changes in place, which the kit reports.
+			"Retry",          // The kit has its own schedules.
+			"stepper",        // It undoes changes in place, which the kit reports.
+			"startsFromZero", // Only outbox.Open reads it.
 			"_",
 		},
 		reflect.TypeOf(write): {
