@@ -1,0 +1,167 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/pipeline/deepcopy"
+)
+
+// NewWithRefs is [New] for a step that reads earlier rows of its key, as a refund reads its payment. What the rows
+// hold then need not stay in the state: see docs/outbox.md#keeping-the-state-small.
+//
+// refs returns the IDs of the rows that an input needs, and must depend on the input alone. The step reads those rows
+// with earlier, which knows every input that the state includes: also those ahead of it in its batch, those whose rows
+// still wait, and those of other processes. The empty ID has no row, and need not be named.
+//
+// The rows are looked up with the duplicates, so a batch that names a row of an earlier batch cannot start from the cache.
+// Nothing else is stored, and a program can change between New and NewWithRefs.
+//
+// An input fails alone if refs panics for it, if its step asks for an ID that refs has not returned, or if it names a row that
+// cannot be decoded. If it names an ID that no row of the table can have, it fails as a bad input.
+//
+// # What the step gets
+//
+// A row that was removed, by [Store.Expire] or with SQL, looks like one that never existed. A row that you change with SQL is
+// read as it is then, and no commit checks that it has stayed so.
+//
+// A row may come from the table or straight from the step, as [Result].Row may. So do not depend on what storing changes,
+// such as the zone of a time, or digits that a column rounds. Do not modify what a row refers to, or keep earlier beyond the step.
+//
+// On a table that reads its rows after the record, the step may get a row that is newer than its state. The outbox discards
+// that result, even a panic, and reads again.
+//
+// NewWithRefs panics as New does, and if config has a Window, with which no row is read.
+func NewWithRefs[S, I, Row any](
+	id func(input I) string,
+	refs func(input I) []string,
+	step func(state S, input I, earlier func(id string) (row Row, found bool)) (next S, row Row, rejection error),
+	config Config,
+) Pipeline[S, I, Row] {
+	switch {
+	case id == nil:
+		panic("outbox: NewWithRefs: id is nil")
+	case refs == nil:
+		panic("outbox: NewWithRefs: refs is nil")
+	case step == nil:
+		panic("outbox: NewWithRefs: step is nil")
+	case config.Window > 0:
+		panic("outbox: NewWithRefs: with a Window, no earlier row can be read")
+	}
+
+	p := &referrer[S, I, Row]{
+		pipeline:  newPipeline[S, I, Row](id, config),
+		refs:      refs,
+		step:      step,
+		rowMemory: deepcopy.MemoryOf(reflect.TypeFor[Row]()),
+	}
+
+	write := p.assemble(p.apply)
+	write.Fold.Refs = p.refsToRead
+	write.Fold.ReadFor = p.readFor
+	return write
+}
+
+// referrer has the functions in which the result of [NewWithRefs] differs from that of [New]. It is a type of its own, so
+// that other programs do not compile them.
+type referrer[S, I, Row any] struct {
+	*pipeline[S, I, Row]
+
+	refs      func(I) []string
+	step      func(S, I, func(string) (Row, bool)) (S, Row, error)
+	rowMemory *deepcopy.Memory
+}
+
+// refsToRead is the Refs of the fold.
+func (p *referrer[S, I, Row]) refsToRead(input I) []string {
+	var ignored error
+	defer failure.Recover(&ignored) // The panic recurs in apply, where it fails only this input.
+
+	return p.named(input)
+}
+
+// named returns the IDs that input names, without the empty one. It does not modify the result of refs, which may belong to input.
+func (p *referrer[S, I, Row]) named(input I) []string {
+	ids := p.refs(input)
+	if !slices.Contains(ids, "") {
+		return ids
+	}
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == "" })
+}
+
+// readFor is the ReadFor of the fold. It notes the IDs, so that a row that was not looked up cannot pass for an absent one.
+func (p *referrer[S, I, Row]) readFor(table Table[Row], ctx context.Context, key string, ids []string) (Record[S, Row], error) {
+	record, err := p.loggedReadFor(table, ctx, key, ids)
+	if errors.Is(err, backends.ErrUndecodable) {
+		return record, p.explainUndecodable(table, ctx, key, ids, err)
+	}
+
+	record.sought = make(map[string]struct{}, len(ids))
+	for _, id := range ids {
+		record.sought[id] = struct{}{}
+	}
+	return record, err
+}
+
+// apply is the fold's step.
+func (p *referrer[S, I, Row]) apply(r Record[S, Row], input I) (next Record[S, Row], result Result[Row], changed bool) {
+	id := p.id(input)
+	if result, changed, settled := r.withoutStep(id); settled {
+		return r, result, changed
+	}
+
+	named := p.named(input)
+	next = r
+	for _, ref := range named {
+		if _, stored := r.found[ref]; stored {
+			next.foundRefs++
+		}
+
+		switch {
+		case r.knowsOf(ref):
+		case r.fromCache:
+			return r, result, false // The fold drops a guess that an input does not change, and reads.
+		default:
+			panic(fmt.Sprintf("outbox: the ID %v was not looked up: refs must depend on the input alone", failure.Quote(ref)))
+		}
+	}
+
+	state, row, rejection := p.step(r.State, input, func(id string) (Row, bool) { return p.earlier(&r, named, id) })
+	if rejection != nil {
+		return r, Result[Row]{Rejection: rejection}, false
+	}
+	result = p.accept(&next, id, state, row)
+	return next, result, true
+}
+
+// earlier returns the row of id to the step of an input that has named those IDs.
+func (p *referrer[S, I, Row]) earlier(r *Record[S, Row], named []string, id string) (row Row, found bool) {
+	if id == "" {
+		return row, false
+	}
+	if !slices.Contains(named, id) {
+		panic(fmt.Sprintf("outbox: the step asked for the ID %v, which refs has not returned for its input", failure.Quote(id)))
+	}
+
+	// The row may still have to be stored, or be given to a duplicate. So neither this step nor, through the state, a later one
+	// may change it. The step kit gets the row itself, and reports such a change.
+	row, found = r.find(id)
+	if found && !r.isMadeUp() && !deepcopy.IsFlat(reflect.TypeFor[Row]()) && p.isBounded(&row) {
+		row = deepcopy.Row(p.rowMemory, row)
+	}
+	return row, found
+}
+
+// knowsOf reports whether find tells the truth about id.
+func (r *Record[S, Row]) knowsOf(id string) bool {
+	_, sought := r.sought[id]
+	return sought || r.waits(id) || r.isMadeUp()
+}
+
+// isMadeUp reports whether r comes from a test that calls Fold.Step without a table. Its key has only the rows that wait in it.
+func (r *Record[S, Row]) isMadeUp() bool { return r.token == "" && r.sought == nil && !r.loaded }
