@@ -30,6 +30,9 @@ type counts struct {
 	verdicts      [Duplicate + 1]int
 	lastRejection error
 	commits       Commits
+
+	declined     int // These are not among the verdicts.
+	lastDeclined snapshot.Value
 }
 
 // Count notes the verdict on an input. rejection may be nil.
@@ -39,6 +42,13 @@ func (t *Tally[I]) Count(input I, verdict Verdict, rejection error) {
 	if rejection != nil {
 		c.lastRejection = rejection
 	}
+}
+
+// CountDeclined notes an input that was accepted with a row that says no.
+func (t *Tally[I]) CountDeclined(input I, row snapshot.Value) {
+	c := t.countsOf(input)
+	c.declined++
+	c.lastDeclined = row
 }
 
 // CountCommits notes what a table has done with an input.
@@ -81,9 +91,16 @@ func (t *Tally[I]) Report(tb rapid.TB) {
 		if c.commits.HasRefusals() {
 			outcome = c.commits.String() + "; in all histories"
 		}
+		if c.declined > 0 {
+			outcome += fmt.Sprint(", ", c.declined, " declined")
+		}
 		tb.Logf("sim: inputs of the kind %q: %s, %d rejected, %d duplicates", kind, outcome, rejected, duplicates)
 
-		if t.Kind == nil || accepted > 0 || rejected+duplicates < often || slices.Contains(t.ExpectRejected, kind) {
+		// Without Kind and without a row, the short histories have already failed.
+		if t.Kind == nil && c.declined == 0 || slices.Contains(t.ExpectRejected, kind) {
+			continue
+		}
+		if accepted > 0 || c.declined+rejected+duplicates < often {
 			continue
 		}
 
@@ -91,8 +108,11 @@ func (t *Tally[I]) Report(tb rapid.TB) {
 		if c.lastRejection != nil {
 			reason = " One reason was " + ErrorText(c.lastRejection) + "."
 		}
+		if c.declined > 0 {
+			reason += fmt.Sprintf(" %d were declined, one with the row %v.", c.declined, c.lastDeclined)
+		}
 		tb.Errorf("sim: no input of the kind %q was ever accepted, so the code that applies one was not tested.%s\n"+
-			"To fix: If it must name something in the state, draw it in InputFor, with an ID of its own. "+
+			"To fix: If it must name something in the state or in a row, draw it in InputFor, with an ID of its own. "+
 			"If the step is meant to reject them all, add the kind to ExpectRejected.", kind, reason)
 	}
 }

@@ -60,14 +60,22 @@ type ledger[S, Row any] struct {
 	rows  []Row
 
 	storedRows []Row // The first of rows, as a reader gets them.
+
+	earlier outbox.Record[S, Row] // If the step can read rows, they all wait in this record. Otherwise it is zero.
 }
 
 // apply calls the step with input n, and updates l if it accepts that.
 func (m *model[S, I, Row]) apply(l *ledger[S, Row], n int) (rejection, panicked error) {
 	defer failure.Recover(&panicked)
 
-	// This record knows no IDs, so the pipeline passes every input on to the user's step.
-	next, result, accepted := m.step(outbox.Record[S, Row]{State: l.state}, m.inputs[n].value)
+	// This record does not know the input's ID, so the pipeline passes the input on to the user's step.
+	record := l.earlier
+	record.State = l.state
+
+	next, result, accepted := m.step(record, m.inputs[n].value)
+	if accepted && m.readsRows {
+		l.earlier = next
+	}
 	if accepted {
 		l.state = next.State
 		l.rows = append(l.rows, result.Row)

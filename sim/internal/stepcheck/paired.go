@@ -27,6 +27,7 @@ func (*history[S, I, Row]) recordOf(p paired) outbox.Record[S, Row] {
 // pairedPipeline holds the functions of a pipeline on paired records. Its inputs are the numbers of the model's inputs.
 type pairedPipeline struct {
 	id      func(n int) string
+	refs    func(n int) []string // It may be nil.
 	read    func(do kit.Do, ctx context.Context, key string) (paired, error)
 	guess   func(do kit.Do, key string, batch []int) (paired, bool) // It may be nil.
 	step    func(at paired, n int) (paired, answers, bool)
@@ -45,6 +46,7 @@ func (p pairedPipeline) provide(do kit.Do, retry schedule.Schedule) projected.Pr
 	landed.SetProof(&commit, p.proof)
 	landed.SetMemory(&commit, p.memory)
 	commit.Guess = p.guess
+	commit.Refs = p.refs
 
 	return projected.New(commit, p.pending, p.project).Provide(do)
 }

@@ -65,7 +65,11 @@ func (w *walk[S, I, Row]) Apply(value I) (reach.Verdict, bool) {
 
 	w.at = v.to
 	verdict := answer{rejection: v.result.rejection}.verdict()
-	w.subject.Tally.Count(value, verdict, v.result.rejection)
+	if v.declined {
+		w.subject.Tally.CountDeclined(value, v.result.row)
+	} else {
+		w.subject.Tally.Count(value, verdict, v.result.rejection)
+	}
 	return verdict, true
 }
 
