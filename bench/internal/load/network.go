@@ -11,6 +11,7 @@ import (
 type Network struct {
 	Delay time.Duration
 	Trips atomic.Int64
+	Bytes atomic.Int64 // in both directions
 }
 
 // DialContext returns such a connection.
@@ -33,10 +34,13 @@ func (m *meteredConn) Write(b []byte) (int, error) {
 		m.network.Trips.Add(1)
 		time.Sleep(m.network.Delay)
 	}
+	m.network.Bytes.Add(int64(len(b)))
 	return m.Conn.Write(b)
 }
 
 func (m *meteredConn) Read(b []byte) (int, error) {
 	defer m.sending.Store(false)
-	return m.Conn.Read(b)
+	n, err := m.Conn.Read(b)
+	m.network.Bytes.Add(int64(n))
+	return n, err
 }
