@@ -23,7 +23,7 @@ import (
 // Nothing else is stored, and a program can change between New and NewWithRefs.
 //
 // An input fails alone if refs panics for it, if its step asks for an ID that refs has not returned, or if it names a row that
-// cannot be decoded. If it names an ID that no row of the table can have, it fails as a bad input.
+// cannot be decoded. If it names an ID that no row of the table can have, it fails as a bad input, unless it is a duplicate.
 //
 // # What the step gets
 //
@@ -85,20 +85,27 @@ func (p *referrer[S, I, Row]) refsToRead(input I) []string {
 	return p.named(input)
 }
 
-// named returns the IDs that input names, without the empty one. It does not modify the result of refs, which may belong to input.
+// named returns the IDs that input names, sorted, each once, and without the empty one. It does not modify the result of refs,
+// which may belong to input.
 func (p *referrer[S, I, Row]) named(input I) []string {
-	ids := p.refs(input)
-	if !slices.Contains(ids, "") {
-		return ids
-	}
-	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return id == "" })
+	ids := slices.Clone(p.refs(input))
+	slices.Sort(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return id == "" })
 }
 
 // readFor is the ReadFor of the fold. It notes the IDs, so that a row that was not looked up cannot pass for an absent one.
 func (p *referrer[S, I, Row]) readFor(table Table[Row], ctx context.Context, key string, ids []string) (Record[S, Row], error) {
 	record, err := p.loggedReadFor(table, ctx, key, ids)
 	if errors.Is(err, backends.ErrUndecodable) {
-		return record, p.explainUndecodable(table, ctx, key, ids, err)
+		return record, p.explainUndecodable(table, ctx, key, ids)
+	}
+
+	// The table has refused an ID. If that is a ref of a duplicate, the duplicate must not fail as a bad input. A ferry
+	// splits the batch until each input comes first, so it is enough to look up the first ID, which is that input's own.
+	if findErr := record.findErr; findErr != nil && len(ids) > 1 {
+		record, err = p.loggedReadFor(table, ctx, key, ids[:1])
+		record.findErr = findErr
+		return record, err
 	}
 
 	record.sought = make(map[string]struct{}, len(ids))
@@ -144,7 +151,7 @@ func (p *referrer[S, I, Row]) earlier(r *Record[S, Row], named []string, id stri
 	if id == "" {
 		return row, false
 	}
-	if !slices.Contains(named, id) {
+	if _, isNamed := slices.BinarySearch(named, id); !isNamed {
 		panic(fmt.Sprintf("outbox: the step asked for the ID %v, which refs has not returned for its input", failure.Quote(id)))
 	}
 

@@ -12,9 +12,12 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/blame"
 )
 
-// explainUndecodable returns the true error for a read of ids that has failed with cause. A table does not say which row it
-// cannot decode, so cause calls every ID of its request accepted. That is false of an input that only names such a row.
-func (p *referrer[S, I, Row]) explainUndecodable(table Table[Row], ctx context.Context, key string, ids []string, cause error) error {
+// errChangedSince makes the fold read again, because what could not be decoded has been repaired or removed.
+var errChangedSince = &backends.Error{Op: "read", Class: backends.ErrConflict}
+
+// explainUndecodable returns the true error for a read of ids that has met something undecodable. A table does not say which row it
+// cannot decode, so that read calls every ID of its request accepted. That is false of an input that only names such a row.
+func (p *referrer[S, I, Row]) explainUndecodable(table Table[Row], ctx context.Context, key string, ids []string) error {
 	record, recordErr := p.read(table, ctx, key)
 	if isTransient(recordErr) {
 		return recordErr
@@ -30,7 +33,7 @@ func (p *referrer[S, I, Row]) explainUndecodable(table Table[Row], ctx context.C
 	case recordErr != nil:
 		return blame.Accepted(accepted, recordErr)
 	case undecodable == "":
-		return cause // What is stored has changed since.
+		return errChangedSince
 	}
 
 	// The inputs that neither have nor name this ID can succeed.
