@@ -43,6 +43,10 @@ func conformance(t *testing.T, c *mongotest.Cluster) {
 		"reused strings": func(t *testing.T, h *handle) {
 			outboxtest.ReusedStrings(t, outbox.OnEngine[outboxtest.Receipt](h.Kind("test")))
 		},
+		"refs": func(t *testing.T, h *handle) {
+			store := outbox.OnEngine[outboxtest.Receipt](h.Kind("test"))
+			outboxtest.Refs{Table: store, Rounds: 5, BadID: strings.Repeat("x", 4097)}.Test(t)
+		},
 		"long ID": func(t *testing.T, h *handle) { outboxtest.RejectsID(t, h.Kind("test"), strings.Repeat("x", 5000)) },
 		"longest ID": func(t *testing.T, h *handle) {
 			outboxtest.LimitsIDs(t, h.Kind("test"), strings.Repeat("x", 4096), strings.Repeat("x", 4097))

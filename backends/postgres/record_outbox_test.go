@@ -21,6 +21,19 @@ func TestRowsAreTheIndex_Outbox(t *testing.T) {
 	outboxtest.OnEngines(t, 20, newDB(t, nil).Kind)
 }
 
+func TestRefsGiveTheAnswersOfASerialExecution(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, nil)
+
+	for name, suite := range map[string]outboxtest.Refs{
+		"kind":  {Table: newReceipts(db), HasCache: true},
+		"table": {Table: receiptsInTable(db, "receipts"), HasCache: true, NeverWaits: true},
+	} {
+		suite.Rounds, suite.BadID = 5, "a\x00b"
+		t.Run(name, suite.Test)
+	}
+}
+
 func TestOrderAfterALostReply_WithinABatch(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, nil)

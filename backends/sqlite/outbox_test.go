@@ -36,6 +36,11 @@ func TestRowsAreTheIndex_Outbox(t *testing.T) {
 	outboxtest.OnEngines(t, 20, open(t, newFile(t), sqlite.Config{}).Kind)
 }
 
+func TestRefsGiveTheAnswersOfASerialExecution(t *testing.T) {
+	t.Parallel()
+	outboxtest.Refs{Table: newReceipts(open(t, newFile(t), sqlite.Config{})), Rounds: 15}.Test(t)
+}
+
 func TestOrderAfterALostReply_WithinABatch(t *testing.T) {
 	t.Parallel()
 	db := open(t, newFile(t), sqlite.Config{})

@@ -15,6 +15,12 @@ func TestOutbox(t *testing.T) {
 	outboxtest.Simulate(t, 3, outbox.OnEngine[outboxtest.Receipt](engine))
 }
 
+func TestRefsGiveTheAnswersOfASerialExecution(t *testing.T) {
+	t.Parallel()
+	store := outbox.OnEngine[outboxtest.Receipt](open(t, common.Endpoints()...).Kind("test"))
+	outboxtest.Refs{Table: store, Rounds: 8, BadID: strings.Repeat("/", 256<<10)}.Test(t)
+}
+
 func TestOrderAfterALostReply_WithinABatch(t *testing.T) {
 	t.Parallel()
 	ordertest.Outboxes(t, open(t, common.Endpoints()...).Kind("test"))

@@ -1,6 +1,7 @@
 package sheetstore_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/goferry/goferry/backends/durable"
@@ -23,6 +24,10 @@ func TestEngineContract(t *testing.T) {
 		"second format":    func(t *testing.T, b book) { outboxtest.Format2(t, b.engine(t)) },
 		"reused strings": func(t *testing.T, b book) {
 			outboxtest.ReusedStrings(t, outbox.OnEngine[outboxtest.Receipt](b.engine(t)))
+		},
+		"refs": func(t *testing.T, b book) {
+			store := outbox.OnEngine[outboxtest.Receipt](b.engine(t))
+			outboxtest.Refs{Table: store, Rounds: 5, BadID: strings.Repeat("x", 1000)}.Test(t)
 		},
 		"write through": func(t *testing.T, b book) { outboxtest.SimulateMixed(t, 1, b.engine(t)) },
 		"compared": func(t *testing.T, b book) {
