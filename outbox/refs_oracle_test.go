@@ -38,14 +38,21 @@ func (t *table) commitAtOnce(ctx context.Context, key, token string, body []byte
 	})
 }
 
+// slowFind is a table whose Find often takes so long that other processes commit between a Get and its Find.
+type slowFind struct{ *table }
+
+func (s slowFind) Find(ctx context.Context, key string, ids []string) (map[string]Receipt, error) {
+	time.Sleep(time.Duration(len(ids)%4*4) * s.latency)
+	return s.table.Find(ctx, key, ids)
+}
+
 func TestRefsGiveTheAnswersOfASerialExecution(t *testing.T) {
 	t.Parallel()
 
-	// The latency lets other processes commit between a Get and its Find.
-	slowTable := func() *table {
+	slowTable := func() slowFind {
 		table := newTable()
 		table.latency, table.findFault = time.Millisecond, refusingID("?")
-		return table
+		return slowFind{table}
 	}
 	plain, atomic := slowTable(), slowTable()
 

@@ -49,7 +49,7 @@ type refsCommit struct {
 	by                *refsProcess
 	from, to          int
 	cached, lostReply bool
-	missing           []string // See refsProcess.
+	missing           []string // See refsProcess.lastRead.
 }
 
 // refsCase is something that a history must reach to prove anything about it.

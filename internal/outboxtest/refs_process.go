@@ -3,6 +3,7 @@ package outboxtest
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -32,9 +33,8 @@ type refsProcess struct {
 	history *refsHistory
 	healthy refsPipeline
 
-	// Only one batch of a key runs at a time, so these need no lock.
-	hasRead bool     // It has read since its last write.
-	missing []string // The IDs of that read that had no row, if the record was pending.
+	// lastRead is nil unless the process has read since its last write. If that record was pending, it has the IDs that had no row.
+	lastRead atomic.Pointer[[]string]
 }
 
 // openProcess returns a process with the settings of outbox.Open.
@@ -82,18 +82,22 @@ func (p *refsProcess) readFor(table outbox.Table[Receipt], ctx context.Context, 
 	}
 
 	record, err := p.healthy.Fold.ReadFor(table, ctx, key, ids)
-	p.hasRead, p.missing = true, nil
 
+	var missing []string
 	if err == nil && record.Pending() {
 		rows := p.history.findRows(ids)
-		p.missing = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return rows[id] != Receipt{} })
+		missing = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return rows[id] != Receipt{} })
 	}
+
+	p.lastRead.Store(&missing)
 	return record, err
 }
 
 func (p *refsProcess) write(table outbox.Table[Receipt], ctx context.Context, key string, read, next refsRecord) (refsRecord, error) {
-	commit := refsCommit{by: p, from: read.State.Length, to: next.State.Length, cached: !p.hasRead, missing: p.missing}
-	p.hasRead, p.missing = false, nil
+	commit := refsCommit{by: p, from: read.State.Length, to: next.State.Length, cached: true}
+	if missing := p.lastRead.Swap(nil); missing != nil {
+		commit.cached, commit.missing = false, *missing
+	}
 
 	if p.history.strikes(20) {
 		return refsRecord{}, errReplyLost // So was the request.
