@@ -114,8 +114,8 @@ const manyDropped = 20
 var dropped atomic.Int64
 
 // countDropped is the cleanup of an open [Outbox].
-func countDropped(struct{}) {
+func countDropped(log *slog.Logger) {
 	if dropped.Add(1) == manyDropped {
-		slog.Warn("outbox: many outboxes were dropped without Close, and each keeps polling its store; open one and share it")
+		log.Warn("outbox: many outboxes were dropped without Close, and each keeps polling its store; open one and share it")
 	}
 }

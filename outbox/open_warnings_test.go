@@ -53,13 +53,12 @@ func TestOpenFollowsTheDefaultLogger(t *testing.T) {
 }
 
 func TestManyDroppedOutboxesAreReportedOnce(t *testing.T) {
-	defer slog.SetDefault(slog.Default())
 	log := &logLines{}
-	slog.SetDefault(slog.New(slog.NewTextHandler(log, nil)))
+	options := outbox.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}
 	outbox.Dropped.Store(0)
 
 	l := newLedger(t, newTable(), outbox.Config{})
-	open := func() openLedger { return assert.Value(outbox.Open(l.write, l.table, keyK, outbox.Options{})) }
+	open := func() openLedger { return assert.Value(outbox.Open(l.write, l.table, keyK, options)) }
 	drop := func(n int64) {
 		want := outbox.Dropped.Load() + n
 		for range n {

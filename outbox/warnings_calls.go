@@ -38,18 +38,18 @@ func (l *onceAMinute) count() (failed int, due bool) {
 	return failed, true
 }
 
-func (p *pipeline[S, I, Row]) warnOfFullRecord(ctx context.Context, key string, storedBytes, refusedBytes int) {
+func (p *pipeline[S, I, Row]) warnOfFullRecord(ctx context.Context, log *slog.Logger, key string, storedBytes, refusedBytes int) {
 	failed, due := p.fullRecords.count()
 	if !due {
 		return
 	}
 
-	slog.WarnContext(ctx, "outbox: a record is too full for an input; shrink the state or the Window, or raise the store's limit",
+	log.WarnContext(ctx, "outbox: a record is too full for an input; shrink the state or the Window, or raise the store's limit",
 		logkey.Attr(key), "stored_bytes", storedBytes, "refused_bytes", refusedBytes, "failed_commits", failed)
 }
 
-func warnOfMissingWindow(ctx context.Context, key string) {
-	slog.WarnContext(ctx, "outbox: a key was last written without a Window, so retries of its earlier inputs are applied again; "+
+func warnOfMissingWindow(ctx context.Context, log *slog.Logger, key string) {
+	log.WarnContext(ctx, "outbox: a key was last written without a Window, so retries of its earlier inputs are applied again; "+
 		"stop any writers that have none", logkey.Attr(key))
 }
 
@@ -74,13 +74,13 @@ func (l *fallbackLog) wroteThrough() {
 
 // fellBack is called after a commit's Swap has succeeded. cause is the error of the commit of [Atomic], or nil if it was not called.
 // Both had the same token, so neither another writer nor a duplicate explains that error.
-func (l *fallbackLog) fellBack(ctx context.Context, key string, cause error) {
+func (l *fallbackLog) fellBack(ctx context.Context, log *slog.Logger, key string, cause error) {
 	if l == nil || cause == nil || errors.Is(cause, backends.ErrConflict) {
 		return
 	}
 
 	if duration, due := l.count(); due {
-		slog.WarnContext(ctx, "outbox: the commit of Atomic keeps failing, so each batch also takes the five requests",
+		log.WarnContext(ctx, "outbox: the commit of Atomic keeps failing, so each batch also takes the five requests",
 			logkey.Attr(key), duration, "error", projected.Redact(cause.Error()))
 	}
 }
