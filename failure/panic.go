@@ -8,10 +8,14 @@ import (
 // PanicError is the error that this module makes of a panic in a function of the user. It is
 // permanent, because the function has a fault. It does not unwrap to the value of the panic: an
 // error that a function panicked with must not be taken for one that it returned.
+//
+// Its text does not say where the function has panicked. Stack does, and so does the attribute "panic_at" of the
+// lines that this module logs.
 type PanicError struct {
 	// Value is what the function panicked with.
 	Value any
-	// Stack is the stack of the goroutine at the panic, as [debug.Stack] returns it.
+	// Stack is the stack of the goroutine at the panic, as [debug.Stack] returns it. It may show the
+	// arguments of each call.
 	Stack []byte
 }
 

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/goferry/goferry/failure"
 )
 
 // Observer has functions that a ferry calls when something happens. Each may be nil, and is called
 // concurrently. The ferry holds no lock meanwhile, but the batch or the caller in question waits,
-// so they should be quick. If one panics the panic is dropped, because observing must not change
-// what callers get.
+// so they should be quick. A panic of one is at most logged, by [LogObserver], because observing
+// must not change what callers get.
 type Observer struct {
 	// BatchStarted is called before each call, with the context for it. The call gets the context
 	// that BatchStarted returns: the same, or one derived from it, with the span of a trace for
@@ -28,6 +30,9 @@ type Observer struct {
 	ProjectionFailed func(key any, err error)
 	// Overloaded is called for each input that was rejected because the limit bound was reached.
 	Overloaded func(key any, bound Bound)
+
+	// panicked gets errors that fail no batch, and logs those that are panics. Only LogObserver and Observers set it.
+	panicked func(ctx context.Context, message string, err error)
 
 	_ struct{}
 }
@@ -72,7 +77,7 @@ type Batch struct {
 // watchesBatches reports whether o needs a [Batch] for every call.
 func (o *Observer) watchesBatches() bool { return o.BatchStarted != nil || o.BatchEnded != nil }
 
-// The methods below call one hook each, if it is set, and ignore its panic.
+// The methods below call one hook each, if it is set, and recover from its panic.
 
 // started returns the context for the call: the result of BatchStarted, or ctx if there is no such result.
 func (o *Observer) started(ctx context.Context, b Batch) context.Context {
@@ -81,7 +86,7 @@ func (o *Observer) started(ctx context.Context, b Batch) context.Context {
 	}
 
 	derived := ctx
-	ignorePanic(func() { derived = o.BatchStarted(ctx, b) })
+	o.callHook(ctx, func() { derived = o.BatchStarted(ctx, b) })
 	if derived == nil {
 		return ctx
 	}
@@ -90,26 +95,46 @@ func (o *Observer) started(ctx context.Context, b Batch) context.Context {
 
 func (o *Observer) ended(ctx context.Context, b Batch, err error) {
 	if o.BatchEnded != nil {
-		ignorePanic(func() { o.BatchEnded(ctx, b, err) })
+		o.callHook(ctx, func() { o.BatchEnded(ctx, b, err) })
 	}
 }
 
 func (o *Observer) overdue(b Batch) {
 	if o.Overdue != nil {
-		ignorePanic(func() { o.Overdue(b) })
+		o.callHook(context.Background(), func() { o.Overdue(b) })
 	}
 }
 
 func (o *Observer) projectionFailed(key any, err error) {
 	if o.ProjectionFailed != nil {
-		ignorePanic(func() { o.ProjectionFailed(key, err) })
+		o.callHook(context.Background(), func() { o.ProjectionFailed(key, err) })
 	}
 }
 
 // overloaded calls the hook only if err is a [*BoundError].
 func (o *Observer) overloaded(key any, err error) {
 	if bound, ok := errors.AsType[*BoundError](err); ok && o.Overloaded != nil {
-		ignorePanic(func() { o.Overloaded(key, bound.Bound) })
+		o.callHook(context.Background(), func() { o.Overloaded(key, bound.Bound) })
+	}
+}
+
+// invalidInput logs err if it is a panic of the function for an input's key, weight or rank.
+func (o *Observer) invalidInput(ctx context.Context, err error) {
+	o.logPanic(ctx, "the key, weight or rank function has panicked", err)
+}
+
+// callHook calls hook, and logs its panic, if any.
+func (o *Observer) callHook(ctx context.Context, hook func()) {
+	var err error
+	defer func() { o.logPanic(ctx, "an observer has panicked", err) }()
+	defer failure.Recover(&err)
+
+	hook()
+}
+
+func (o *Observer) logPanic(ctx context.Context, message string, err error) {
+	if err != nil && o.panicked != nil {
+		o.panicked(ctx, message, err)
 	}
 }
 

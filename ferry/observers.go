@@ -10,7 +10,19 @@ import (
 // deferred functions are, with the context that the last BatchStarted returned. A panic of one does
 // not keep the others from being called.
 func Observers(observers ...Observer) Observer {
+	given := slices.Clone(observers)
+	panicked := func(ctx context.Context, message string, err error) {
+		for i := range given {
+			given[i].logPanic(ctx, message, err)
+		}
+	}
+
+	// The panic of one observer goes to the logs of all.
 	all := slices.Clone(observers)
+	for i := range all {
+		all[i].panicked = panicked
+	}
+
 	return Observer{
 		BatchStarted: func(ctx context.Context, b Batch) context.Context {
 			for i := range all {
@@ -38,5 +50,6 @@ func Observers(observers ...Observer) Observer {
 				all[i].overloaded(key, &BoundError{Bound: bound})
 			}
 		},
+		panicked: panicked,
 	}
 }

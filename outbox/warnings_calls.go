@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/pipeline/logkey"
 	"github.com/goferry/goferry/internal/pipeline/sweeplog"
+	"github.com/goferry/goferry/internal/stable/stack"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -81,7 +82,7 @@ func (l *fallbackLog) fellBack(ctx context.Context, key string, cause error) {
 
 	if duration, due := l.count(); due {
 		slog.WarnContext(ctx, "outbox: the commit of Atomic keeps failing, so each batch also takes the five requests",
-			logkey.Attr(key), duration, "error", projected.Redact(cause.Error()))
+			logkey.Attr(key), duration, "error", projected.Redact(cause.Error()), stack.Attr(cause))
 	}
 }
 

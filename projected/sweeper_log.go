@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/internal/pipeline/logkey"
 	"github.com/goferry/goferry/internal/pipeline/redact"
 	"github.com/goferry/goferry/internal/pipeline/sweeplog"
+	"github.com/goferry/goferry/internal/stable/stack"
 )
 
 // LogTo sets OnVisit and OnRound to functions that write to log. They log what each visit left
@@ -22,7 +23,8 @@ import (
 // It is repeated every ten minutes, and at most 20 keys are named in a minute.
 //
 // Of the entries that are left, it logs the number and up to three distinct causes. Those and the
-// errors of visits pass through [Redact]. Neither records nor inputs are logged. LogTo panics if log is nil.
+// errors of visits pass through [Redact]. After a panic, "panic_at" has the files and lines that led to it.
+// Neither records nor inputs are logged. LogTo panics if log is nil.
 func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
 	if log == nil {
 		panic("projected: Sweeper.LogTo: log is nil")
@@ -49,12 +51,12 @@ func (l *sweepLogger[K, ID]) onVisit(key K, pending Projection[ID], err error) {
 	case failure.IsConflict(err):
 		l.log.Debug("another write came before the sweep", logkey.Attr(key))
 	case errors.Is(err, ErrParked):
-		l.log.Warn("parked a key", logkey.Attr(key), "error", redact.Error(err))
+		l.log.Warn("parked a key", logkey.Attr(key), "error", redact.Error(err), stack.Attr(err))
 	case errors.Is(err, ErrBehind):
 		l.log.Debug("the view has come further", logkey.Attr(key))
 	case err != nil:
 		if l.quota.Take() {
-			l.log.Warn("sweeping failed", logkey.Attr(key), "error", redact.Error(err))
+			l.log.Warn("sweeping failed", logkey.Attr(key), "error", redact.Error(err), stack.Attr(err))
 		}
 	case len(pending) > 0:
 		if l.quota.Take() {
@@ -76,7 +78,7 @@ func (l *sweepLogger[K, ID]) onRound(round Round, err error) {
 		l.log.Warn("more visits failed or were stuck than were logged", "omitted", omitted, "backing_off", round.BackingOff)
 	}
 	if err != nil {
-		l.log.Warn("listing pending keys failed", "listed", round.Listed, "error", err)
+		l.log.Warn("listing pending keys failed", "listed", round.Listed, "error", err, stack.Attr(err))
 	}
 
 	isStuck := make(map[Stuck]bool, len(round.Stuck))

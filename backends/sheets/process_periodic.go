@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/goferry/goferry/internal/stable/stack"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -46,7 +47,7 @@ func (c chore) repeat(ctx context.Context, spreadsheet string) {
 		}
 		wait = c.every
 		if err := c.do(ctx); err != nil && ctx.Err() == nil {
-			slog.WarnContext(ctx, "sheets: "+c.name+" failed", "spreadsheet", spreadsheet, "error", err)
+			slog.WarnContext(ctx, "sheets: "+c.name+" failed", "spreadsheet", spreadsheet, "error", err, stack.Attr(err))
 			wait = max(min(c.every, 10*time.Minute), errorOf(err).RetryAfter())
 		}
 	}

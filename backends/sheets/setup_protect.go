@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/fence"
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/stack"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -47,7 +48,7 @@ func (p protector) run(ctx context.Context) {
 		message = "sheets: the API quota is exhausted, so the protection of the internal sheets was not checked or renewed; " +
 			"the next Initialize does that"
 	}
-	slog.WarnContext(ctx, message, "spreadsheet", p.queue.client.ID(), "error", err)
+	slog.WarnContext(ctx, message, "spreadsheet", p.queue.client.ID(), "error", err, stack.Attr(err))
 }
 
 // isQuotaAtFault reports whether err is due to the quota, which processes that start together soon use up. If the time

@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
-	"github.com/goferry/goferry/sim/internal/stack"
+	"github.com/goferry/goferry/internal/stable/stack"
 )
 
 // law is an invariant, and the likely mistake if it is broken. One mistake may break several, so the

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/goferry/goferry/internal/stable/stack"
 )
 
 // maxCauses is how many distinct causes a line has.
 const maxCauses = 3
 
 // Causes describes a few distinct causes of pending, each with the first ID that has it, as in "map[a:refused]".
-// redact removes the values that a cause may quote.
+// redact removes the values that a cause may quote. A panic is followed by its place.
 func Causes[ID comparable](pending map[ID]error, redact func(string) string) string {
 	byID := make(map[string]error, len(pending))
 	for id, cause := range pending {
@@ -22,6 +24,9 @@ func Causes[ID comparable](pending map[ID]error, redact func(string) string) str
 	seen := map[string]bool{}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		cause := fmt.Sprintf("%.300s", redact(fmt.Sprint(byID[id])))
+		if place := stack.PlaceOfPanic(byID[id]); place != "" {
+			cause += " " + stack.Key + "=" + place
+		}
 		if seen[cause] {
 			continue
 		}

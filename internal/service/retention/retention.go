@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/stable/stack"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -103,7 +104,7 @@ func (w *Worker) Run(ctx context.Context) {
 			err = nil
 		}
 		if err != nil {
-			w.Logger.WarnContext(ctx, "goferry: retention is interrupted", "error", err)
+			w.Logger.WarnContext(ctx, "goferry: retention is interrupted", "error", err, stack.Attr(err))
 		}
 
 		w.mu.Lock()
@@ -241,7 +242,8 @@ func (w *Worker) passUnderLease(ctx context.Context, log envelope.Log, c clock, 
 func (w *Worker) finishPass(ctx context.Context, log envelope.Log) error {
 	p := w.progress
 	if p.Failing.Keys > 0 {
-		w.Logger.WarnContext(ctx, "goferry: retention has skipped keys", "keys", p.Failing.Keys, "first", p.Failing.First)
+		w.Logger.WarnContext(ctx, "goferry: retention has skipped keys", "keys", p.Failing.Keys, "first", p.Failing.First,
+			stack.AttrOfPlace(p.Failing.firstPanicAt))
 	} else {
 		p.Examined = p.Earliest
 	}

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/goferry/goferry/internal/stable/stack"
 	"github.com/goferry/goferry/sim/internal/kit"
 	"github.com/goferry/goferry/sim/internal/snapshot"
-	"github.com/goferry/goferry/sim/internal/stack"
 )
 
 // The laws of both kits.
