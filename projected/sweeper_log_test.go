@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
@@ -83,4 +84,25 @@ func TestLogToWarnsOfEntriesThatStayPending(t *testing.T) {
 		assert.Equal(t, warningsAfter(8*time.Minute, "c"), 0)
 		assert.Equal(t, warningsAfter(time.Minute, "c"), 20)
 	})
+}
+
+func TestLogToSaysWhereAFunctionHasPanicked(t *testing.T) {
+	t.Parallel()
+	panicked := func() (err error) {
+		defer failure.Recover(&err)
+		panic("bug")
+	}()
+
+	var log bytes.Buffer
+	sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
+	sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+
+	sweeper.OnVisit("k", nil, panicked)
+	sweeper.OnVisit("k", nil, errors.Join(projected.ErrParked, panicked))
+	sweeper.OnVisit("k", projected.Projection[string]{"a": panicked}, nil)
+	sweeper.OnRound(projected.Round{}, panicked)
+
+	for _, message := range []string{"sweeping failed", "parked a key", "still pending after a sweep", "listing pending keys failed"} {
+		assert.Matches(t, log.String(), message+`.* panic_at=.*sweeper_log_test.go:\d+`)
+	}
 }

@@ -1,0 +1,67 @@
+package outbox_test
+
+import (
+	"context"
+	"iter"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/outbox"
+)
+
+// buggyTable calls run with the name of a method, before that method.
+type buggyTable struct {
+	outbox.Table[int]
+	run func(function string)
+}
+
+func (b buggyTable) Insert(ctx context.Context, key string, entries []outbox.Entry[int]) []error {
+	b.run("Insert")
+	return b.Table.Insert(ctx, key, entries)
+}
+
+func (b buggyTable) PendingKeys(ctx context.Context) iter.Seq2[string, error] {
+	b.run("PendingKeys")
+	return b.Table.PendingKeys(ctx)
+}
+
+func TestTheLoggerLearnsWhereAFunctionHasPanicked(t *testing.T) {
+	t.Parallel()
+
+	tests := map[string]string{
+		"key":         "the key, weight or rank function has panicked",
+		"ID":          "batch failed",
+		"step":        "batch failed",
+		"Insert":      "the rows of a key keep failing",
+		"PendingKeys": "listing the pending keys keeps failing",
+	}
+	for broken, message := range tests {
+		assert.RunInBubble(t, broken, func(t *testing.T) {
+			run := func(function string) {
+				if function == broken {
+					panic("bug")
+				}
+			}
+			id := func(input string) string { run("ID"); return input }
+			key := func(string) string { run("key"); return "k" }
+			step := func(state []int, _ string) ([]int, int, error) { run("step"); return state, 0, nil }
+
+			log := &logLines{}
+			options := outbox.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}
+			table := buggyTable{outbox.InMemory[int](), run}
+			o := assert.Value(outbox.Open(outbox.New(id, step, outbox.Config{}), table, key, options))
+			defer o.Close(t.Context())
+
+			// The state is not flat, so a batch of two goes through the stepper.
+			o.SubmitAll(t.Context(), []string{"a", "b"})
+
+			lines := 1
+			if message == "batch failed" {
+				lines = 2
+			}
+			log.wantAfter(t, 3*time.Minute, lines, message, "panic_at=", "open_panics_test.go:")
+		})
+	}
+}
