@@ -2,12 +2,16 @@ package outbox_test
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"log/slog"
 	"testing"
 	"time"
 
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/stable/stack"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -64,4 +68,32 @@ func TestTheLoggerLearnsWhereAFunctionHasPanicked(t *testing.T) {
 			log.wantAfter(t, 3*time.Minute, lines, message, "panic_at=", "open_panics_test.go:")
 		})
 	}
+}
+
+// storePanic is a panic that a store has recovered from.
+func storePanic() (err error) {
+	defer failure.Recover(&err)
+	panic("bug")
+}
+
+func TestTheWarningsOfThePipelineSayWhereAStoreHasPanicked(t *testing.T) {
+	withLog(t, func(t *testing.T, log *logLines) {
+		table := newTable()
+		l := newLedger(t, table, outbox.Config{})
+		l.mustCall(payIn)
+
+		table.findFault = func([]string) error { return stack.WithPlaceOf(backends.ErrUndecodable, storePanic()) }
+		assert.ErrorIs(t, assert.Err(l.call(payIn)), backends.ErrUndecodable)
+		log.wantAfter(t, 0, 1, "cannot be decoded", "panic_at=", "open_panics_test.go:")
+	})
+
+	withLog(t, func(t *testing.T, log *logLines) {
+		l, tx := newTxLedger(t, cached)
+		tx.driver = failingWith(stack.WithPlaceOf(errors.New("refused"), storePanic()))
+
+		l.mustCall(payments(1, 2)...)
+		time.Sleep(time.Minute)
+		l.mustCall(payments(2, 3)...)
+		log.wantAfter(t, 0, 1, "Atomic keeps failing", "panic_at=", "open_panics_test.go:")
+	})
 }

@@ -318,3 +318,14 @@ func TestHealthReportsPassesThatAreBehind(t *testing.T) {
 		assert.Equal(db, p.health(), "passes are 1h7m31s behind: broken")
 	})
 }
+
+func TestAnInterruptionSaysWhereTheEngineHasPanicked(t *testing.T) {
+	t.Parallel()
+	run(t, func(db *database) {
+		p := db.process()
+		p.on("list", "", func(call) error { panic(errBroken) })
+
+		p.pass()
+		assert.Matches(db, p.logged.String(), `retention is interrupted.* panic_at=.*retention_test.go:\d+`)
+	})
+}
