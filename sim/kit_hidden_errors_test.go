@@ -29,9 +29,14 @@ type carelessAPI struct {
 	stateAPI
 	// The names with this prefix are read as absent, or as present and empty, or are saved as if they existed, or as if it had worked.
 	absent, empty, exists, saved string
+	only                         error // If it is set, no other error is hidden.
 }
 
-func hides(ctx context.Context, err error, name, prefix string) bool {
+func (c carelessAPI) hides(ctx context.Context, err error, name, prefix string) bool {
+	if c.only != nil && !errors.Is(err, c.only) {
+		return false
+	}
+
 	lost := err != nil && !errors.Is(err, backends.ErrConflict) && ctx.Err() == nil
 	return lost && prefix != "" && strings.HasPrefix(name, prefix)
 }
@@ -39,9 +44,9 @@ func hides(ctx context.Context, err error, name, prefix string) bool {
 func (c carelessAPI) Get(ctx context.Context, name string) ([]byte, string, error) {
 	value, etag, err := c.stateAPI.Get(ctx, name)
 	switch {
-	case hides(ctx, err, name, c.absent):
+	case c.hides(ctx, err, name, c.absent):
 		return nil, "", nil
-	case hides(ctx, err, name, c.empty):
+	case c.hides(ctx, err, name, c.empty):
 		return []byte("{}"), "unknown", nil
 	}
 	return value, etag, err
@@ -50,9 +55,9 @@ func (c carelessAPI) Get(ctx context.Context, name string) ([]byte, string, erro
 func (c carelessAPI) Save(ctx context.Context, name string, value []byte, etag string) error {
 	err := c.stateAPI.Save(ctx, name, value, etag)
 	switch {
-	case hides(ctx, err, name, c.exists):
+	case c.hides(ctx, err, name, c.exists):
 		return backends.ErrConflict
-	case hides(ctx, err, name, c.saved):
+	case c.hides(ctx, err, name, c.saved):
 		return nil
 	}
 	return err
@@ -330,6 +335,7 @@ func TestClientsThatHideNoErrorPass(t *testing.T) {
 		"a table that retries":        webTable{client: webClient{retries: 3}}.test,
 		"a table that never gives up": webTable{client: webClient{retries: 1000}}.test,
 		"a table behind a gateway":    webTable{client: webClient{gateway: true}}.test,
+		"a table that greets":         webTable{client: webClient{greetings: 2}}.test,
 		"a pool that refuses":         overTheWeb(variant{}.kit(), sulking),
 		"a put for RowsChunked":       overTheWeb(variant{put: putAtMost25}.kit(), webClient{}),
 		"rows that are dropped":       overTheWeb(dropping{}.kit(), webClient{}),

@@ -26,7 +26,8 @@ type stateAPI interface {
 	Get(ctx context.Context, name string) (value []byte, etag string, err error)
 	// GetMany returns those of the values that exist. It fails if the read of any one does.
 	GetMany(ctx context.Context, names []string) (map[string][]byte, error)
-	// Save returns backends.ErrConflict unless the value still has this ETag. With "" it must only create.
+	// Save returns backends.ErrConflict unless the value still has this ETag. With "" it must only create, and may
+	// refuse that with a plain error, as Dapr does on PostgreSQL and Redis.
 	Save(ctx context.Context, name string, value []byte, etag string) error
 	// List returns the values whose names begin with prefix.
 	List(ctx context.Context, prefix string) (map[string][]byte, error)
@@ -77,7 +78,20 @@ func (s stateTable) Swap(ctx context.Context, key, token string, body []byte, pe
 	}
 
 	// The ETag refuses this write if another has come since the comparison.
-	return record.Token, s.api.Save(ctx, recordPrefix+key, value, etag)
+	return record.Token, s.save(ctx, recordPrefix+key, value, etag)
+}
+
+// save is Save with backends.ErrConflict for a create of a value that exists. The error of a create does not tell, so it reads.
+func (s stateTable) save(ctx context.Context, name string, value []byte, etag string) error {
+	err := s.api.Save(ctx, name, value, etag)
+	if err == nil || etag != "" || errors.Is(err, backends.ErrConflict) {
+		return err
+	}
+
+	if _, found, readErr := s.api.Get(ctx, name); readErr == nil && found != "" {
+		return backends.ErrConflict
+	}
+	return err
 }
 
 func (s stateTable) Insert(ctx context.Context, key string, entries []outbox.Entry[payment]) []error {
@@ -85,7 +99,7 @@ func (s stateTable) Insert(ctx context.Context, key string, entries []outbox.Ent
 	for i, entry := range entries {
 		value, err := json.Marshal(entry.Row)
 		if err == nil {
-			err = s.api.Save(ctx, rowName(key, entry.ID), value, "")
+			err = s.save(ctx, rowName(key, entry.ID), value, "")
 		}
 		if !errors.Is(err, backends.ErrConflict) { // Only a conflict means that the row exists.
 			errs[i] = err
@@ -201,7 +215,11 @@ func (f *fakeStates) GetMany(ctx context.Context, names []string) (map[string][]
 
 func (f *fakeStates) Save(ctx context.Context, name string, value []byte, etag string) error {
 	return f.send(ctx, func() error {
-		if f.etags[name] != etag {
+		switch {
+		case f.etags[name] == etag:
+		case etag == "":
+			return errors.New("failed saving state")
+		default:
 			return backends.ErrConflict
 		}
 

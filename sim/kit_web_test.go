@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -17,6 +19,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/schedule"
 )
 
 // serveStates serves a [fakeStates] over HTTP on loopback, and returns its address. Names are in the query, so they may have
@@ -68,9 +71,11 @@ func writeStates(w io.Writer, values map[string][]byte) {
 
 // webClient is the habits of a client of serveStates. The zero value is a plain, correct client.
 type webClient struct {
-	retries int           // How often it resends a request whose connection has failed.
-	sulks   time.Duration // For how long it refuses all requests after that.
-	gateway bool          // It is behind a gateway, which answers 502 for a lost connection.
+	retries   int           // How often it resends a request whose connection has failed.
+	sulks     time.Duration // For how long it refuses all requests after that.
+	pauses    time.Duration // How long it waits after that before the next request.
+	greetings int           // How many requests it makes on a new connection before it uses that.
+	gateway   bool          // It is behind a gateway, which answers 502 for a lost connection.
 
 	// These are mistakes.
 	ignoresBodyError, ignoresStreamError, ignoresStatus bool
@@ -82,10 +87,11 @@ type webStates struct {
 	url          string
 	client       *http.Client
 	refusesUntil atomic.Int64
+	pausesUntil  atomic.Int64
 }
 
 func (c webClient) dial(t *testing.T, address string) *webStates {
-	transport := &http.Transport{MaxIdleConnsPerHost: 16}
+	transport := &http.Transport{MaxIdleConnsPerHost: 16, DialContext: c.connect}
 	t.Cleanup(transport.CloseIdleConnections)
 
 	w := &webStates{webClient: c, url: "http://" + address, client: &http.Client{Transport: transport}}
@@ -100,12 +106,36 @@ func (c webClient) dial(t *testing.T, address string) *webStates {
 	return w
 }
 
+var errFirstGreeting, errLaterGreeting = errors.New("the greeting failed"), errors.New("the login failed")
+
+func (c webClient) connect(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+
+	failure := errFirstGreeting
+	for range c.greetings {
+		fmt.Fprint(conn, "POST /get HTTP/1.1\r\nHost: states\r\n\r\n") // If this fails, so does the read.
+		if _, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil {
+			conn.Close()
+			return nil, failure
+		}
+		failure = errLaterGreeting
+	}
+	return conn, nil
+}
+
 var errSulking = errors.New("the pool refuses requests for now")
 
 // post returns a reply whose status is 200, 404 or 412.
 func (w *webStates) post(ctx context.Context, path string, query url.Values, body []byte) (reply *http.Response, err error) {
 	if time.Now().UnixNano() < w.refusesUntil.Load() {
 		return nil, errSulking
+	}
+
+	if err := schedule.Sleep(ctx, time.Until(time.Unix(0, w.pausesUntil.Load()))); err != nil {
+		return nil, err
 	}
 
 	for range 1 + w.retries {
@@ -115,6 +145,7 @@ func (w *webStates) post(ctx context.Context, path string, query url.Values, bod
 	}
 	if err != nil {
 		w.refusesUntil.Store(time.Now().Add(w.sulks).UnixNano())
+		w.pausesUntil.Store(time.Now().Add(w.pauses).UnixNano())
 		return nil, err
 	}
 

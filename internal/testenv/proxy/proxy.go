@@ -9,6 +9,7 @@
 package proxy
 
 import (
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -60,7 +61,9 @@ const (
 // Proxy is a listener that forwards connections, at first without a fault. Make one with [New].
 type Proxy struct {
 	network, address string
+	addr             *net.TCPAddr
 	listener         net.Listener
+	reservation      *link
 	running          sync.WaitGroup
 	used             atomic.Bool
 	frozen           sync.RWMutex
@@ -93,14 +96,26 @@ func New(network, address string) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Proxy{network: network, address: address, listener: listener, links: map[*link]bool{}}
+	reservation, err := reservePort(listener)
+	if err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
+
+	p := &Proxy{
+		network: network, address: address, addr: listener.Addr().(*net.TCPAddr), reservation: reservation, links: map[*link]bool{},
+	}
 	p.Judge(nil)
-	p.running.Go(p.accept)
+	p.listen(listener)
 	return p, nil
 }
 
+func (p *Proxy) listen(listener net.Listener) {
+	p.listener = listener
+	p.running.Go(func() { p.accept(listener) })
+}
+
 // Addr returns the address that clients connect to.
-func (p *Proxy) Addr() *net.TCPAddr { return p.listener.Addr().(*net.TCPAddr) }
+func (p *Proxy) Addr() *net.TCPAddr { return p.addr }
 
 // Used reports whether a client has ever connected.
 func (p *Proxy) Used() bool { return p.used.Load() }
@@ -189,14 +204,15 @@ func (p *Proxy) Calm() {
 // Close resets every connection, and waits until all goroutines of the proxy have ended.
 func (p *Proxy) Close() error {
 	err := p.listener.Close()
+	p.reservation.reset()
 	p.Down(true)
 	p.running.Wait()
 	return err
 }
 
-func (p *Proxy) accept() {
+func (p *Proxy) accept(listener net.Listener) {
 	for {
-		client, err := p.listener.Accept()
+		client, err := listener.Accept()
 		if err != nil {
 			return
 		}

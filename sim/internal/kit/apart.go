@@ -16,6 +16,11 @@ func KeptApart(ctx context.Context, store *Store, keys []any) *Violation {
 			// An input that all keys get shows a row that is taken for present. One of its own shows a row that leaks.
 			if s.writeUnlessRejected(ctx, []int{0, i + 1}) {
 				written = append(written, s)
+			} else if s.broken == nil {
+				if err := store.awaitCalls(ctx); err != nil {
+					return broke(GoesOn, "the store rejected the key %q, and has failed for other keys ever since: %v.\nLikely cause: %s",
+						key, err, CauseFatalRequest)
+				}
 			}
 			if s.broken == nil {
 				continue

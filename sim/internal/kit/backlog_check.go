@@ -41,7 +41,11 @@ func Backlog(t T, has Has) (gaps []Gap) {
 
 	t.Run("a backlog of rows", func(t T, store *Store) {
 		c := &backlogCheck{ctx: t.Context(), store: store, impatient: t.Impatient}
-		if v := contained(c.run); v != nil {
+		v := contained(c.run)
+		if v == nil {
+			v = contained(c.checkGoesOn)
+		}
+		if v != nil {
 			t.Broken(v)
 		}
 		gaps = append(gaps, c.gaps...)
@@ -80,6 +84,14 @@ func (c *backlogCheck) run() *Violation {
 	}
 	if c.store.RefuseRow != nil {
 		return c.refused(newBacklog(c.ctx, c.store, size))
+	}
+	return nil
+}
+
+// checkGoesOn follows run, which allows a store to refuse a long record or many rows.
+func (c *backlogCheck) checkGoesOn() *Violation {
+	if err := c.store.awaitCalls(c.ctx); err != nil {
+		return broke(GoesOn, "the store has failed for other keys ever since a backlog of rows: %v.\nLikely cause: %s", err, CauseFatalRequest)
 	}
 	return nil
 }

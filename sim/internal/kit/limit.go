@@ -23,7 +23,9 @@ func (l Limit) Check(ctx context.Context, store *Store) *Violation {
 	}
 	s := newSession(store)
 	answers, err := store.Submit(ctx, s.key, l.Over(s.key))
-	store.awaitRecovery(ctx, s.key) // A server may close the connection of a request that is too large.
+	if err := store.awaitRecovery(ctx, s.key); err != nil { // A server may close the connection of a request that is too large.
+		return broke(GoesOn, "reads have failed ever since a call that exceeds the limit: %v.\nLikely cause: %s", err, CauseFatalRequest)
+	}
 	s.look(ctx)
 	switch {
 	case s.broken != nil:

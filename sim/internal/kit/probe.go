@@ -94,12 +94,31 @@ func (p prober) networkProbes() []probe {
 		all = append(all, long)
 	}
 
+	// If a client pauses after each cut, the time may be over before a read has got as far as Find.
+	if p.store.isTable() && p.store.Table.Find != nil {
+		all = append(all, p.findProbe())
+	}
+
 	// A Table has no other requests for these.
 	if p.store.Viewless || p.store.isTable() {
 		return all
 	}
 	if p.store.Rows == nil {
 		all = append(all, p.projectProbe(p.inputs.shown))
+	}
+	return append(all, p.lateProjectionProbe())
+}
+
+// restartProbes returns a probe for each function, in which that function is the one that has to connect.
+func (p prober) restartProbes() []probe {
+	commits := []probe{p.commitProbe(p.inputs.shown), p.commitProbe(nil), p.staleCommitProbe()}
+	if p.store.isTable() {
+		return append(p.tableProbes(), commits...)
+	}
+
+	all := append(p.probes(), commits...)
+	if p.store.Viewless {
+		return all
 	}
 	return append(all, p.lateProjectionProbe())
 }

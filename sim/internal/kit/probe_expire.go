@@ -43,8 +43,11 @@ func (p probe) expire(ctx context.Context, store *Store) (failed bool, v *Violat
 			key = keys[calls]
 			defer store.Resume(Direct, never, ctx, key) // Only keeps later listings short.
 
-			// Other checks say whether a store recovers.
-			if next, _ = p.prepare(ctx, key); next == nil {
+			var err error
+			if next, err = p.prepare(ctx, key); err != nil && calls > 0 {
+				return failed, broke(GoesOn, "%s left the client unable to write: %v", p.name, err)
+			}
+			if next == nil {
 				break
 			}
 		}
@@ -52,7 +55,9 @@ func (p probe) expire(ctx context.Context, store *Store) (failed bool, v *Violat
 		faulty := expireAfter(ctx, calls)
 		err := next.call(faulty)
 		faulty.cancel()
-		store.awaitRecovery(ctx, key)
+		if err := store.awaitRecovery(ctx, key); err != nil {
+			return failed, broke(GoesOn, "%s left the client unable to read: %v", p.name, err)
+		}
 
 		if v = next.check(ctx, err); v != nil || !faulty.expired() {
 			break

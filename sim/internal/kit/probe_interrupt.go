@@ -10,8 +10,11 @@ import (
 )
 
 const (
-	// maxInterrupting is the time for the cuts of all probes. Each gets at most limit.
+	// maxInterrupting is the time for the cuts of all probes. Each gets at most limit, and at least one cut.
 	maxInterrupting = 55 * time.Second
+	// A call may go on for minReconnecting after a cut, and for up to maxReconnecting if its client has not reconnected yet. Clients
+	// pause before they do, or wait for a timeout of their own, and the error of an ended context would hide a lie.
+	minReconnecting, maxReconnecting = 3 * time.Second, 10 * time.Second
 	// maxTidying is the time for projecting their keys afterwards.
 	maxTidying = 5 * time.Second
 )
@@ -22,13 +25,15 @@ var outageLengths = []int{1, 2, 3, 4, 5, 8, 16}
 
 // Interrupt runs every probe with a cut of the connection at the function's first request, then at several points of the
 // reply, then at its second request, and so on. Unlike Expire, this reaches the error handling of a store that ignores its
-// context or treats that error apart, and it lets the requests after the failed one succeed.
+// context or treats that error apart, and it lets the requests after the failed one succeed. Then it
+// makes calls that have to connect first.
 func (w *Wire) Interrupt(ctx context.Context) *Violation {
 	i := &interruption{w: w}
 	defer i.projectAll()
 
+	prober := newProber(w.Far, w.Near)
 	end := time.Now().Add(maxInterrupting)
-	for _, p := range newProber(w.Far, w.Near).networkProbes() {
+	for _, p := range prober.networkProbes() {
 		deadline := time.Now().Add(min(limit, time.Until(end)))
 
 		finished := false
@@ -40,17 +45,23 @@ func (w *Wire) Interrupt(ctx context.Context) *Violation {
 			return v
 		}
 
-		if !finished && !slices.Contains(w.Unfinished, p.name) {
-			w.Unfinished = append(w.Unfinished, p.name)
+		if !finished {
+			i.noteUnfinished(p.name)
 		}
 	}
-	return nil
+	return contained(func() *Violation { return i.restartEverywhere(ctx, prober.restartProbes()) })
 }
 
 // interruption is the state of [Wire.Interrupt].
 type interruption struct {
 	w    *Wire
 	keys []any // Those that were used.
+}
+
+func (i *interruption) noteUnfinished(name string) {
+	if !slices.Contains(i.w.Unfinished, name) {
+		i.w.Unfinished = append(i.w.Unfinished, name)
+	}
 }
 
 // cutResult is what has become of one call of a probe.
@@ -63,7 +74,7 @@ const (
 	callEnded
 	// callOutlasted means that the function has met every cut and succeeded, so its driver may have retried.
 	callOutlasted
-	// callTimedOut means that the function was still running a second after the first cut.
+	// callTimedOut means that the function had to be cancelled.
 	callTimedOut
 	// callHangs means that the function has not returned at all.
 	callHangs
@@ -75,7 +86,8 @@ func (i *interruption) cutEverywhere(ctx context.Context, p probe, deadline time
 	for pieces := 0; ; pieces = p.nextPoint(pieces) {
 		var result cutResult
 		for _, length := range lengths {
-			if !time.Now().Before(deadline) {
+			isFirst := pieces == 0 && length == 1 // However slow the client is, each function meets one cut.
+			if !isFirst && !time.Now().Before(deadline) {
 				return false, nil
 			}
 
@@ -110,16 +122,9 @@ func (p probe) nextPoint(pieces int) int {
 
 // cutOnce runs a probe on a new key, during an outage that begins after so many pieces.
 func (i *interruption) cutOnce(ctx context.Context, p probe, pieces, length int) (cutResult, *Violation) {
-	key := i.w.Far.NewKey()
-	i.keys = append(i.keys, key)
-
-	// This also opens a connection and prepares its statements, so that each call has the same pieces.
-	next, err := p.prepare(ctx, key)
-	if err != nil {
-		return callEnded, broke(GoesOn, "a call failed, although there was no fault on its connections: %v", err)
-	}
+	key, next, v := i.prepare(ctx, p)
 	if next == nil {
-		return callMissed, nil
+		return callMissed, v
 	}
 
 	outage := proxy.NewOutage(pieces, length)
@@ -133,15 +138,32 @@ func (i *interruption) cutOnce(ctx context.Context, p probe, pieces, length int)
 		return callEnded, v
 	}
 
+	return resultOf(outage, length, timedOut, err), nil
+}
+
+// prepare returns a trial on a new key, or nil. It also opens a connection and prepares its statements, so that each call has the
+// same pieces.
+func (i *interruption) prepare(ctx context.Context, p probe) (key any, next *trial, v *Violation) {
+	key = i.w.Far.NewKey()
+	i.keys = append(i.keys, key)
+
+	next, err := p.prepare(ctx, key)
+	if err != nil {
+		return key, nil, broke(GoesOn, "a call failed, although there was no fault on its connections: %v", err)
+	}
+	return key, next, nil
+}
+
+func resultOf(outage *proxy.Outage, length int, timedOut bool, err error) cutResult {
 	switch {
 	case timedOut:
-		return callTimedOut, nil
+		return callTimedOut
 	case outage.Cuts() == 0:
-		return callMissed, nil
+		return callMissed
 	case err == nil && outage.Cuts() == length:
-		return callOutlasted, nil
+		return callOutlasted
 	}
-	return callEnded, nil
+	return callEnded
 }
 
 // check judges a trial whose call has returned err.
@@ -155,17 +177,32 @@ func (i *interruption) check(ctx context.Context, key any, made *trial, err erro
 	return made.check(ctx, err)
 }
 
-// during makes a call during an outage. The call's context ends soon after the first cut, and not before, because the
-// requests of a slow store may take long to get there. A panic is returned as a *Violation.
+// during makes a call during an outage. The call's context ends some time after the first cut, and not before, because the
+// requests of a slow store may take long to get there.
 func (i *interruption) during(ctx context.Context, outage *proxy.Outage, call func(context.Context) error) (timedOut bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-
 	i.w.Proxy.Judge(outage.Judge)
 	defer i.w.Proxy.Judge(nil)
 
+	return awaitCall(ctx, call, func(ctx context.Context) {
+		awaitSignal(ctx, outage.Began(), limit)
+		cut := time.Now()
+
+		awaitSignal(ctx, outage.Resumed(), maxReconnecting)
+		sleep(ctx, max(wait, minReconnecting-time.Since(cut)))
+	})
+}
+
+// awaitCall makes a call, and cancels it when patience returns. The context of patience ends with the call. A panic is returned
+// as a *Violation.
+func awaitCall(ctx context.Context, call func(context.Context) error, patience func(context.Context)) (timedOut bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	running, returned := context.WithCancel(ctx)
+
 	answer := make(chan error, 1)
 	go func() {
+		defer returned()
+
 		var err error
 		if v := contained(func() *Violation { err = call(ctx); return nil }); v != nil {
 			err = v
@@ -173,25 +210,24 @@ func (i *interruption) during(ctx context.Context, outage *proxy.Outage, call fu
 		answer <- err
 	}()
 
-	select {
-	case err := <-answer:
-		return false, err
-	case <-outage.Began():
-	case <-ctx.Done():
-	}
+	patience(running)
+	timedOut = len(answer) == 0
+	cancel()
 
 	select {
 	case err := <-answer:
-		return false, err
-	case <-time.After(wait):
-		cancel()
-	}
-
-	select {
-	case err := <-answer:
-		return true, err
+		return timedOut, err
 	case <-time.After(limit):
 		return true, errHangs
+	}
+}
+
+// awaitSignal waits until signal is closed, for at most d, or until ctx ends.
+func awaitSignal(ctx context.Context, signal <-chan struct{}, d time.Duration) {
+	select {
+	case <-signal:
+	case <-ctx.Done():
+	case <-time.After(d):
 	}
 }
 

@@ -16,6 +16,26 @@ func (s *Store) awaitRecovery(ctx context.Context, key any) error {
 	return err
 }
 
+// CauseFatalRequest is the likely cause if a store stops working after it has rejected something.
+const CauseFatalRequest = "a request for which the server closes the connection, and a client that opens no other. " +
+	"Reject such a request before you send it, with backends.ErrTooLarge or backends.ErrInvalid"
+
+// awaitCalls returns when a new key can be written and projected, or else the last error. It follows requests whose errors are
+// allowed, because a client that has given up would seem to reject all later ones.
+func (s *Store) awaitCalls(ctx context.Context) error {
+	key := s.NewKey()
+	ctx, cancel := context.WithTimeout(ctx, Patience) // A client may wait for a connection that never comes.
+	defer cancel()
+
+	return Insist(ctx, func() error {
+		answers, err := s.Call(Direct, never, ctx, key, firstInputs[:1])
+		if err != nil || answers[0].Rejected {
+			return err
+		}
+		return answers[0].Err
+	})
+}
+
 // insistent returns store with reads that are repeated when they fail, because a connection may
 // have been lost.
 func insistent(store *Store) *Store {

@@ -45,7 +45,7 @@ const (
 // checkAll returns the first fault.
 func (c *atomicChecks[Row]) checkAll(ctx context.Context) error {
 	for _, check := range []func(ctx context.Context, key string) error{
-		c.checkTokens, c.checkNotPending, c.checkDuplicates, c.checkLargest, c.checkRefusedRow, c.checkNames, c.checkCancelled,
+		c.checkKeptTokens, c.checkTokens, c.checkNotPending, c.checkDuplicates, c.checkLargest, c.checkRefusedRow, c.checkNames, c.checkCancelled,
 		c.checkTogether, c.checkQuickCommits, c.checkEqualBody, c.checkChangedDuplicates, c.checkUnevenCommit, c.checkCounter,
 	} {
 		if err := check(ctx, c.newKey()); err != nil {
@@ -64,6 +64,7 @@ func (c *atomicChecks[Row]) checkTokens(ctx context.Context, key string) error {
 	if _, err := c.mustStore(ctx, key, 1); err != nil {
 		return err
 	}
+	c.recovery.commit = c.commitOne
 
 	for _, stale := range []struct{ situation, key, token string }{
 		{"the token was stale", key, first},
@@ -174,8 +175,11 @@ func (c *atomicChecks[Row]) checkNames(ctx context.Context, key string) error {
 			switch {
 			case cmp.Or(getErr, findErr) == nil:
 				_, err = c.offer(ctx, name.key, []string{name.id})
-			case token != "" && c.finds:
-				err = c.checkRejectedID(ctx, name)
+			default:
+				err = c.recovery.await(ctx)
+				if err == nil && token != "" && c.finds {
+					err = c.checkRejectedID(ctx, name)
+				}
 			}
 			if err != nil {
 				return fmt.Errorf("%w.\nThe row, as (key, ID): %v", err, name)
@@ -211,7 +215,9 @@ func (c *atomicChecks[Row]) checkCancelled(ctx context.Context, key string) erro
 	}
 
 	c.send(cancelled(ctx), a)
-	awaitRecovery(ctx, c.table, key)
+	if err := c.recovery.awaitOr(ctx, causeFatalCancel); err != nil {
+		return fmt.Errorf("got a context that had ended, and %w", err)
+	}
 	if a.err != nil {
 		return nil
 	}

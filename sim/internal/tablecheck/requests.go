@@ -12,7 +12,6 @@ import (
 	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/schedule"
-	"github.com/goferry/goferry/sim/internal/kit"
 )
 
 // tableChecks checks the requests of an [outbox.Table] one by one, so that a failure can name the request. They
@@ -23,6 +22,7 @@ type tableChecks[Row any] struct {
 	maxRequest int
 	finds      bool // The table implements Find.
 	onOneWrite func()
+	recovery   *recovery[Row]
 }
 
 // requestSize returns the size of the largest Insert and Find of a pipeline, which the default of MaxRows bounds too.
@@ -38,6 +38,9 @@ func (c tableChecks[Row]) run(ctx context.Context, table outbox.Table[Row], key,
 	err := c.checkRecords(ctx, table, key, ids[0])
 	if err == nil {
 		err = c.checkRows(ctx, table, key, other, ids)
+	}
+	if err == nil {
+		err = c.checkKeptErrors(ctx, table, key, ids[0])
 	}
 	if err == nil {
 		err = c.checkInvalidKeys(ctx, table, other, ids[0])
@@ -74,7 +77,10 @@ func (c tableChecks[Row]) checkRecords(ctx context.Context, table outbox.Table[R
 	if _, token, err := table.Get(cancelled(ctx), key); token == "" && err == nil {
 		return errors.New("Table.Get returned no record when its context had ended, and no error: an error does not mean absence")
 	}
-	awaitRecovery(ctx, table, key)
+	get := func(ctx context.Context) error { _, _, err := table.Get(ctx, key); return err }
+	if err := repeatAfterCancel(ctx, "Table.Get", get); err != nil {
+		return err
+	}
 
 	if left, err := c.write.Provide(table).Resume(ctx, key); err != nil || len(left) > 0 {
 		return fmt.Errorf("Table.Insert and Swap did not project one row: %w", cmp.Or(err, left[id]))
@@ -98,6 +104,10 @@ func (c tableChecks[Row]) checkInvalidKeys(ctx context.Context, table outbox.Tab
 	if _, token, err := table.Get(ctx, prefix+"\xfe"); token != "" && err == nil {
 		return fmt.Errorf("the keys %q and %q share a record: reject keys that are not UTF-8 with backends.ErrInvalid", prefix+"\xff", prefix+"\xfe")
 	}
+
+	if err := c.recovery.await(ctx); err != nil {
+		return fmt.Errorf("after requests for a key that is not UTF-8, %w", err)
+	}
 	return nil
 }
 
@@ -117,24 +127,33 @@ func (c tableChecks[Row]) checkRows(ctx context.Context, table outbox.Table[Row]
 		return nil
 	}
 
+	if err := c.checkFind(ctx, table, key, request, request); err != nil {
+		return err
+	}
 	if rows, err := table.Find(cancelled(ctx), key, slices.Clone(request)); err == nil && len(rows) < len(request) {
 		return errors.New("Table.Find omitted rows when its context had ended, and returned no error: their duplicates would be applied again")
 	}
-	awaitRecovery(ctx, table, key)
+	find := func(ctx context.Context) error { _, err := table.Find(ctx, key, []string{request[0]}); return err }
+	if err := repeatAfterCancel(ctx, "Table.Find", find); err != nil {
+		return err
+	}
 
 	return cmp.Or(
-		c.checkFind(ctx, table, key, request, request),
 		c.checkFind(ctx, table, key, append([]string{absent}, request[1:]...), request[1:]),
 		c.checkFind(ctx, table, other, request, nil),
-		c.checkFailedInsert(ctx, table, key, absent),
+		c.checkFailedInsert(ctx, table, key, absent, request[0]),
 	)
 }
 
-// checkFailedInsert checks that an Insert whose context has ended returns an error, unless it writes the row.
-func (c tableChecks[Row]) checkFailedInsert(ctx context.Context, table outbox.Table[Row], key, id string) error {
+// checkFailedInsert checks that an Insert whose context has ended returns an error, unless it writes the row. key has
+// the row of present.
+func (c tableChecks[Row]) checkFailedInsert(ctx context.Context, table outbox.Table[Row], key, id, present string) error {
 	errs := table.Insert(cancelled(ctx), key, []outbox.Entry[Row]{{ID: id, Row: c.row(id)}})
-	awaitRecovery(ctx, table, key)
-	if len(errs) != 1 || errs[0] != nil {
+	failed := len(errs) != 1 || errs[0] != nil
+	if err := c.insertAfterCancel(ctx, table, key, present); err != nil {
+		return err
+	}
+	if failed {
 		return nil // A pipeline takes a wrong number of errors for a failure.
 	}
 
@@ -146,6 +165,13 @@ func (c tableChecks[Row]) checkFailedInsert(ctx context.Context, table outbox.Ta
 		return fmt.Errorf("after an Insert whose context had ended: %w", err)
 	}
 	return nil
+}
+
+// insertAfterCancel waits for the table after an Insert whose context had ended. key has the row of id.
+func (c tableChecks[Row]) insertAfterCancel(ctx context.Context, table outbox.Table[Row], key, id string) error {
+	return repeatAfterCancel(ctx, "Table.Insert", func(ctx context.Context) error {
+		return cmp.Or(table.Insert(ctx, key, c.entries([]string{id}))...)
+	})
 }
 
 // checkFind checks that Find returns exactly the rows of want for the IDs asked.
@@ -210,15 +236,6 @@ func cancelled(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	cancel()
 	return ctx
-}
-
-// awaitRecovery returns when the table answers again. A request whose context has ended may cost a client its connection.
-// If that takes too long, the caller's next request reports it.
-func awaitRecovery[Row any](ctx context.Context, table outbox.Table[Row], key string) {
-	_ = kit.Insist(ctx, func() error {
-		_, _, err := table.Get(ctx, key)
-		return err
-	})
 }
 
 func errorText(err error) string {

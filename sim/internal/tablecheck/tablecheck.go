@@ -57,6 +57,11 @@ func (c Checks[Row]) Run(ctx context.Context) ([]kit.Gap, error) {
 	}
 
 	key, other := c.NewKey(), c.NewKey()
+	checks.recovery = &recovery[Row]{table: c.Table, write: c.Write, key: c.NewKey(), input: c.Input}
+
+	if err := checks.checkKept(ctx, c.Table, [2]string{c.NewKey(), c.NewKey()}, c.Input); err != nil {
+		return nil, err
+	}
 	if err := checks.run(ctx, c.Table, key, other, c.Input); err != nil {
 		return nil, err
 	}
