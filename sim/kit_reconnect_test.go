@@ -57,8 +57,8 @@ func TestHiddenErrorsOfConnectingAreNamed(t *testing.T) {
 	}{
 		{"Get, a refusal", "", webTable{careless: carelessAPI{absent: "record", only: syscall.ECONNREFUSED}}.test, refused + "Table.Get returned no error"},
 		{"Find, a greeting", "", webTable{client: greeting, careless: carelessAPI{absent: "row", only: errFirstGreeting}}.test, cut + "Table.Find returned the rows"},
-		{"Insert, a refusal", "", webTable{careless: carelessAPI{exists: "row", only: syscall.ECONNREFUSED}}.test, refused + "Table.Insert returned no error"},
-		{"Insert, a login", "", webTable{client: greeting, careless: carelessAPI{saved: "row", only: errLaterGreeting}}.test, cut + "Table.Insert returned no error"},
+		{"Insert, a refusal", "", webTable{careless: carelessAPI{exists: "row", only: syscall.ECONNREFUSED}}.test, refused + "Table.Insert reported"},
+		{"Insert, a login", "", webTable{client: greeting, careless: carelessAPI{saved: "row", only: errLaterGreeting}}.test, cut + "Table.Insert reported"},
 		{"commit, a refusal", "six_requests$/^", webTable{wrap: commitUnlessRefused}.test, refused + "Table.Swap or the commit of outbox.Atomic returned no error"},
 		{"Read, a greeting", "", overTheWeb(variant{read: readUnlessGreetingFails}.kit(), greeting), cut + "Read returned []"},
 		{"put, a refusal", "", overTheWeb(variant{put: putUnlessRefused}.kit(), webClient{}), refused + "put returned no error"},

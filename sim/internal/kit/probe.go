@@ -17,6 +17,8 @@ type probe struct {
 	writes bool
 	// isLong says that the function may make so many requests that only a sample can be cut.
 	isLong bool
+	// backsOff says that goferry itself retries within the call, so a long outage would only wait for that.
+	backsOff bool
 	// prepare sets up a new key without a fault. The trial is nil if a pipeline would not call the function there.
 	prepare func(ctx context.Context, key any) (*trial, error)
 }
@@ -89,14 +91,16 @@ func (p prober) networkProbes() []probe {
 	all := append(p.probes(), p.commitProbe(p.inputs.shown), p.commitProbe(nil), p.staleCommitProbe())
 
 	batch := p.with(longBatch)
-	for _, long := range slices.Concat(p.with(longLookUp).readProbes()[:1], batch.viewProbes(), []probe{batch.commitProbe(nil)}) {
-		long.isLong = true
-		all = append(all, long)
+	longViews := batch.viewProbes()
+	if p.store.isTable() {
+		// A projection gets no long outages, and the time may be over before a read has got as far as Find.
+		all = append(all, p.rowProbes()...)
+		longViews = []probe{batch.insertProbe()}
 	}
 
-	// If a client pauses after each cut, the time may be over before a read has got as far as Find.
-	if p.store.isTable() && p.store.Table.Find != nil {
-		all = append(all, p.findProbe())
+	for _, long := range slices.Concat(p.with(longLookUp).readProbes()[:1], longViews, []probe{batch.commitProbe(nil)}) {
+		long.isLong = true
+		all = append(all, long)
 	}
 
 	// A Table has no other requests for these.
@@ -113,7 +117,7 @@ func (p prober) networkProbes() []probe {
 func (p prober) restartProbes() []probe {
 	commits := []probe{p.commitProbe(p.inputs.shown), p.commitProbe(nil), p.staleCommitProbe()}
 	if p.store.isTable() {
-		return append(p.tableProbes(), commits...)
+		return slices.Concat([]probe{p.getProbe()}, p.rowProbes(), commits)
 	}
 
 	all := append(p.probes(), commits...)

@@ -83,6 +83,10 @@ const (
 // cutEverywhere reports whether it has tried every point of a probe by the deadline.
 func (i *interruption) cutEverywhere(ctx context.Context, p probe, deadline time.Time) (finished bool, v *Violation) {
 	lengths := outageLengths
+	if p.backsOff {
+		lengths = outageLengths[:1]
+	}
+
 	for pieces := 0; ; pieces = p.nextPoint(pieces) {
 		var result cutResult
 		for _, length := range lengths {

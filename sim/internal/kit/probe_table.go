@@ -13,11 +13,11 @@ type Table struct {
 	Insert func(ctx context.Context, key any, ids []any) []error
 }
 
-func (p prober) tableProbes() []probe {
+func (p prober) rowProbes() []probe {
 	if p.store.Table.Find == nil {
-		return []probe{p.getProbe(), p.insertProbe()}
+		return []probe{p.insertProbe()}
 	}
-	return []probe{p.getProbe(), p.findProbe(), p.insertProbe()}
+	return []probe{p.findProbe(), p.insertProbe()}
 }
 
 func (p prober) getProbe() probe {
@@ -83,7 +83,7 @@ func (p prober) insertProbe() probe {
 			},
 			check: func(ctx context.Context, _ error) *Violation {
 				if absent := p.observer.notInView(ctx, key, claimed); len(absent) > 0 {
-					return broke(WriteFails, "Table.Insert returned no error for the rows %q, which the table lacks", absent)
+					return broke(WriteFails, "Table.Insert reported the entries %q as written, which the table lacks", absent)
 				}
 				return nil
 			},

@@ -43,7 +43,7 @@ func (p prober) projectProbe(shown []int) probe {
 		name, culprit = "Table.Insert", "Table.Insert"
 	}
 
-	return probe{name: name, writes: true, prepare: func(ctx context.Context, key any) (*trial, error) {
+	return probe{name: name, writes: true, backsOff: p.store.isTable(), prepare: func(ctx context.Context, key any) (*trial, error) {
 		record, err := p.recordToProject(ctx, key, shown, p.inputs.waiting)
 		if err != nil {
 			return nil, err
