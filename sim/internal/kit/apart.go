@@ -6,7 +6,7 @@ import (
 )
 
 // KeptApart writes to each of a few new keys, and checks that none of them gets or changes the entries of another.
-// The store may reject any key, with any error.
+// The store may reject any key, with any error, if it then goes on working.
 func KeptApart(ctx context.Context, store *Store, keys []any) *Violation {
 	return contained(func() *Violation {
 		var written []*session

@@ -15,14 +15,29 @@ func TestKeptApart(t *testing.T) {
 		change func(s *Store, exact *Store)
 		want   string
 	}{
-		{"reads are rejected", func(s, _ *Store) {
-			s.Read = func(context.Context, any) (any, error) { return nil, errDriver }
+		{"reads are rejected", func(s, exact *Store) {
+			s.Read = func(ctx context.Context, key any) (any, error) {
+				if key == "Ann" {
+					return nil, errDriver
+				}
+				return exact.Read(ctx, key)
+			}
 		}, ""},
-		{"commits are rejected", func(s, _ *Store) {
-			s.Write = func(context.Context, any, any, any) (any, error) { return nil, errDriver }
+		{"commits are rejected", func(s, exact *Store) {
+			s.Write = func(ctx context.Context, key, read, next any) (any, error) {
+				if key == "Ann" {
+					return nil, errDriver
+				}
+				return exact.Write(ctx, key, read, next)
+			}
 		}, ""},
-		{"rows are rejected", func(s, _ *Store) {
-			s.Rows.Put = func(context.Context, any, any, []any) []error { return []error{errDriver} }
+		{"rows are rejected", func(s, exact *Store) {
+			s.Rows.Put = func(ctx context.Context, key, record any, ids []any) []error {
+				if key == "Ann" {
+					return []error{errDriver}
+				}
+				return exact.Rows.Put(ctx, key, record, ids)
+			}
 		}, ""},
 		{"the second key reads the view of the first", func(s, exact *Store) {
 			s.View = func(ctx context.Context, _ any) ([]any, error) { return exact.View(ctx, "ann") }

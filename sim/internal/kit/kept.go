@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"runtime/debug"
@@ -44,48 +45,57 @@ func readSafely(text func() string) (result string) {
 	return text()
 }
 
-// keptResults holds what the user's functions return, and passes none of it on, while it uses the store for two keys. Other
-// scripts check errors and panics.
-func (s *script) keptResults() {
-	k := &keeping{script: s}
-	keys := []any{s.key, s.store.NewKey()}
+// KeepsResults holds what the user's functions return, and passes none of it on, while it uses the store for two keys. It comes
+// before the other parts, which would blame something else for a record that changes. It leaves errors and panics to them, and
+// also a step or a missing that changes its own record.
+func KeepsResults(t T) {
+	t.Helper()
+	t.Run(Stays.Name, func(t T, store *Store) {
+		k := &keeping{ctx: t.Context(), store: store}
+		keys := []any{store.NewKey(), store.NewKey()}
 
-	_ = contained(func() *Violation {
-		for n := range KeptRounds {
-			if !k.round(keys[n%2], n) {
-				break
+		_ = contained(func() *Violation {
+			for n := range KeptRounds {
+				if !k.round(keys[n%2], n) {
+					break
+				}
 			}
+			return nil
+		})
+		if k.broken != nil {
+			t.Broken(k.broken)
 		}
-		return nil
 	})
 }
 
-// keeping is the state of keptResults.
+// keeping is the state of [KeepsResults].
 type keeping struct {
-	*script
-	kept Kept
+	ctx    context.Context
+	store  *Store
+	kept   Kept
+	broken *Violation
 }
 
 // round commits and projects the n-th input, and reports whether that has succeeded.
 func (k *keeping) round(key any, n int) bool {
 	store := k.store.lookingUp(KeptRounds)
 	read, err := store.Read(k.ctx, key)
-	if err != nil || !k.unchanged(Stays, "a read") {
+	if err != nil || !k.unchanged("a read") {
 		return false
 	}
 
 	next, _ := store.Step(read, key, n)
-	if !k.unchanged(Pure, "a step") {
+	if k.kept.Changed() != "" {
 		return false
 	}
 
 	stored, err := store.Write(k.ctx, key, read, next)
-	if err != nil || !k.unchanged(Stays, "a commit") {
+	if err != nil || !k.unchanged("a commit") {
 		return false
 	}
 	k.addRecord("a commit", stored)
 	k.addReads(store, key)
-	if !k.unchanged(Stays, "a read") {
+	if !k.unchanged("a read") {
 		return false
 	}
 
@@ -94,7 +104,7 @@ func (k *keeping) round(key any, n int) bool {
 	}
 
 	_, err = store.Resume(Direct, never, k.ctx, key)
-	return err == nil && k.unchanged(Stays, "a projection")
+	return err == nil && k.unchanged("a projection")
 }
 
 // addReads holds the result of each function that reads.
@@ -126,11 +136,11 @@ func (k *keeping) addMissing(store *Store, key any) bool {
 	before := store.Want(record)
 	ids, err := store.Rows.MissingAsReturned(k.ctx, key, record)
 	if err != nil || !same(before, store.Want(record)) {
-		return false // The law Untouched has a script of its own.
+		return false
 	}
 
 	k.kept.Add("the slice that missing had returned", func() string { return fmt.Sprint(ids) })
-	return k.unchanged(Stays, "missing")
+	return k.unchanged("missing")
 }
 
 // addRecord compares what JSON shows, because an unexported field may refer to a client or a cache, which may change.
@@ -141,10 +151,10 @@ func (k *keeping) addRecord(origin string, record any) {
 	})
 }
 
-func (k *keeping) unchanged(law Law, call string) bool {
+func (k *keeping) unchanged(call string) bool {
 	what := k.kept.Changed()
 	if what != "" {
-		k.broken = broke(law, "%s was changed later by %s", what, call)
+		k.broken = broke(Stays, "%s was changed later by %s", what, call)
 	}
 	return what == ""
 }

@@ -57,9 +57,11 @@ func (c Checks[Row]) Run(ctx context.Context) ([]kit.Gap, error) {
 	}
 
 	key, other := c.NewKey(), c.NewKey()
-	checks.recovery = &recovery[Row]{table: c.Table, write: c.Write, key: c.NewKey(), input: c.Input}
+	checks.recovery = &recovery[Row]{
+		table: c.Table, write: c.Write, key: c.NewKey(), input: c.inputsFrom(checks.maxRequest + 1 + kit.KeptRounds),
+	}
 
-	if err := checks.checkKept(ctx, c.Table, [2]string{c.NewKey(), c.NewKey()}, c.Input); err != nil {
+	if err := checks.checkKept(ctx, c.Table, [2]string{c.NewKey(), c.NewKey()}, c.inputsFrom(checks.maxRequest+1)); err != nil {
 		return nil, err
 	}
 	if err := checks.run(ctx, c.Table, key, other, c.Input); err != nil {
@@ -94,6 +96,11 @@ func (c Checks[Row]) Run(ctx context.Context) ([]kit.Gap, error) {
 		return nil, err
 	}
 	return append(gaps, atomicGaps...), nil
+}
+
+// inputsFrom returns Input without its first IDs. Until it is known that keys can share an ID, no two checks may use the same.
+func (c Checks[Row]) inputsFrom(first int) func(key string, n int) string {
+	return func(key string, n int) string { return c.Input(key, first+n) }
 }
 
 // runAtomic is the part of Run that checks the sixth request.
