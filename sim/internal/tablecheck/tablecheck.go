@@ -3,7 +3,7 @@
 //
 // [Checks.Run] has three stages, each of which relies on what the earlier ones have checked:
 //
-//  1. tableChecks calls the five requests with ordinary names, and writes bodies that some stores alter.
+//  1. tableChecks calls the five requests with ordinary names, holds their results, and writes bodies that some stores alter.
 //  2. nameChecks tries similar and long keys and IDs, writes in quick succession, and requests that end in a partial chunk.
 //  3. atomicChecks calls the sixth request, if the table is a result of [outbox.Atomic].
 //
