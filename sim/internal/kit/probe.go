@@ -17,6 +17,8 @@ type probe struct {
 	writes bool
 	// isLong says that the function may make so many requests that only a sample can be cut.
 	isLong bool
+	// backsOff says that goferry itself retries within the call, so a long outage would only wait for that.
+	backsOff bool
 	// prepare sets up a new key without a fault. The trial is nil if a pipeline would not call the function there.
 	prepare func(ctx context.Context, key any) (*trial, error)
 }
@@ -89,7 +91,14 @@ func (p prober) networkProbes() []probe {
 	all := append(p.probes(), p.commitProbe(p.inputs.shown), p.commitProbe(nil), p.staleCommitProbe())
 
 	batch := p.with(longBatch)
-	for _, long := range slices.Concat(p.with(longLookUp).readProbes()[:1], batch.viewProbes(), []probe{batch.commitProbe(nil)}) {
+	longViews := batch.viewProbes()
+	if p.store.isTable() {
+		// A projection gets no long outages, and the time may be over before a read has got as far as Find.
+		all = append(all, p.rowProbes()...)
+		longViews = []probe{batch.insertProbe()}
+	}
+
+	for _, long := range slices.Concat(p.with(longLookUp).readProbes()[:1], longViews, []probe{batch.commitProbe(nil)}) {
 		long.isLong = true
 		all = append(all, long)
 	}
@@ -100,6 +109,20 @@ func (p prober) networkProbes() []probe {
 	}
 	if p.store.Rows == nil {
 		all = append(all, p.projectProbe(p.inputs.shown))
+	}
+	return append(all, p.lateProjectionProbe())
+}
+
+// restartProbes returns a probe for each function, in which that function is the one that has to connect.
+func (p prober) restartProbes() []probe {
+	commits := []probe{p.commitProbe(p.inputs.shown), p.commitProbe(nil), p.staleCommitProbe()}
+	if p.store.isTable() {
+		return slices.Concat([]probe{p.getProbe()}, p.rowProbes(), commits)
+	}
+
+	all := append(p.probes(), commits...)
+	if p.store.Viewless {
+		return all
 	}
 	return append(all, p.lateProjectionProbe())
 }
