@@ -28,7 +28,7 @@ func FuzzValues(f *testing.F) {
 			tx := sheets.Transaction{ID: "t", Tasks: []sheets.Task{sheets.Insert("i", "Users", "id", row)}}
 			receipts, err := q.EnqueueTasks(w.Context(), []sheets.Transaction{tx}, sheets.EnqueueOptions{Process: true})
 			if err != nil {
-				if utf8.ValidString(key+name) && len(key)+len(name) < 500 && !strings.ContainsFunc(key+name, func(r rune) bool { return r < ' ' }) && key != "" && version == version && version-version == 0 {
+				if utf8.ValidString(key) && utf8.ValidString(name) && len(key)+len(name) < 500 && !strings.ContainsFunc(key+name, func(r rune) bool { return r < ' ' }) && key != "" && version == version && version-version == 0 {
 					t.Errorf("refused %q, %q, %v: %v", key, name, version, err)
 				}
 				return

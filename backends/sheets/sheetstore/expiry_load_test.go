@@ -110,25 +110,6 @@ func (b *agedBook) depositWithDeadlines(lanes submitter, accounts int, every tim
 // severalWriters has the guide's setting for more than one process.
 var severalWriters = ferry.Config{BatchTimeout: 5 * time.Minute}
 
-// Each call stands for one transaction of a long expiry.
-func TestExpiryLeavesTimeToAnotherProcess(t *testing.T) {
-	if testing.Short() {
-		t.Skip("makes hundreds of API calls")
-	}
-	onAgedBook(t, func(t *testing.T, b *agedBook) {
-		const rows = 6
-		b.fillAccounts(1, rows)
-		first := firstKept(1, rows)
-		writer, job := b.start(true), b.start(false)
-
-		b.depositWithDeadlines(writer.lanes(t, severalWriters), 1, 2*time.Second, func() {
-			for i := range time.Duration(rows) {
-				equals(t, 1)(expireBefore(within(t, 5*time.Minute), job.table, first.Add(i*depositEvery)))
-			}
-		})
-	})
-}
-
 // The figures for an expiry in docs/sheets.md come from this test. It needs the flag -rows.
 func TestDailyExpiry(t *testing.T) {
 	run := func(name string, test func(b *agedBook, expire func(ledger))) {

@@ -160,6 +160,27 @@ func TestExpiryIsOvertakenOnlyOnce(t *testing.T) {
 	})
 }
 
+// No other process takes part, because races would add random waits to the pauses.
+func TestExpiryLeavesTimeToAnotherProcess(t *testing.T) {
+	withBook(t, func(t *testing.T, b book) {
+		b.quota = -1
+		b.addOldRows(t, []string{"ann"}, numbered(1))
+		b.overwrite(t, hiddenRecords, 1, "format", 2) // The row then needs a stamp.
+
+		pauses, last := 0, time.Now()
+		b.SetFaults(func(sheetstest.Call) sheetstest.Fault {
+			if time.Since(last) > 10*time.Second {
+				pauses++
+			}
+			last = time.Now()
+			return sheetstest.Fault{Delay: time.Second}
+		})
+
+		equals(t, 1)(expireOld(t, b.engine(t)))
+		assert.Equal(t, pauses, 3) // After the scan, the comparison and the stamp.
+	})
+}
+
 func TestExpiryReportsADamagedRow(t *testing.T) {
 	tests := []struct {
 		header  string
