@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,6 +14,23 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/sim"
 )
+
+// isFailing is set in a process whose test is meant to fail.
+const isFailing = "GOFERRY_SIM_FAILING"
+
+// failElsewhere runs the test in another process until its first failure. Its files go to a temporary directory.
+func failElsewhere(t *testing.T, flags ...string) (said string, err error) {
+	t.Helper()
+	binary, err := os.Executable()
+	assert.Must(t, err)
+
+	run := "-test.run=^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
+	cmd := exec.CommandContext(t.Context(), binary, append(flags, run, "-test.failfast")...)
+	cmd.Dir = t.TempDir()
+	cmd.Env = append(os.Environ(), isFailing+"=yes", "TMPDIR="+cmd.Dir)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
 
 // purseWithoutView returns the kit of a purse whose view is empty whenever isLost says so.
 func purseWithoutView(isLost func(store *purse, key string) bool) (*purse, *sim.ContractKit[*purse]) {

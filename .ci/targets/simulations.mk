@@ -8,13 +8,13 @@ RACED     := 40000
 
 # The tests of the kit have deadlines, so test-full runs them.
 sim: ## the simulators of records and logs: every interleaving of small scenarios, and random histories
-	go test -timeout=60m $$(go list ./sim/internal/... | grep -vE '/sim/internal/(lanes|kit)(/|$$)')
+	go test -timeout=60m $$(go list ./sim/internal/... | grep -vE '/sim/internal/(lanes|kit|apitest)(/|$$)')
 
 sim-lanes: ## the simulator of lanes
 	go test -count=1 -timeout=20m ./sim/internal/lanes/...
 
 sim-race: ## the simulators under the race detector
-	go test -count=1 -timeout=20m -race $$(go list ./sim/internal/... | grep -vE '/(records|logs)/scenarios$$')
+	go test -count=1 -timeout=20m -race $$(go list ./sim/internal/... | grep -vE '/((records|logs)/scenarios|apitest)$$')
 	go test -count=1 -timeout=20m -race ./sim/internal/records/scenarios ./sim/internal/logs/scenarios -args -sim.histories=$(RACED)
 
 sim-all: ## every interleaving of larger scenarios, and over a million random histories
