@@ -61,7 +61,7 @@ func (q *Queue) readWhole(ctx context.Context, asked int64) (st *state, err erro
 func (q *Queue) recall(ctx context.Context, x *index) (err error) {
 	defer failure.Recover(&err) // In the user's HTTP client.
 	if err := q.reads.Acquire(ctx, 1); err != nil {
-		return &grid.Failure{Err: err}
+		return q.client.Interrupted(err)
 	}
 	defer q.reads.Release(1)
 	last := x.missing() - 1
@@ -118,7 +118,7 @@ func (q *Queue) newest(ctx context.Context, good func(*state) bool) (st *state, 
 	ctx, cancel := patient(ctx)
 	defer cancel()
 	if q.reads.Acquire(ctx, 1) != nil {
-		return nil, errorOf(&grid.Failure{Err: context.Cause(ctx), Cause: q.client.LastFailure()})
+		return nil, errorOf(q.client.Interrupted(context.Cause(ctx)))
 	}
 	defer q.reads.Release(1)
 	if st := known(); st != nil {
@@ -161,7 +161,7 @@ func (q *Queue) settled(ctx context.Context, read func(context.Context) error) e
 			return final
 		}
 		if err := schedule.Sleep(ctx, delay); err != nil {
-			return errorOf(&grid.Failure{Err: err})
+			return errorOf(q.client.Interrupted(err))
 		}
 	}
 }
@@ -431,7 +431,7 @@ func (q *Queue) tabs(ctx context.Context, titles ...string) (*grid.View, error) 
 			return view, nil
 		}
 		if err := schedule.Sleep(ctx, delay); err != nil {
-			return nil, err
+			return nil, q.client.Interrupted(err)
 		}
 	}
 }

@@ -130,7 +130,7 @@ func (q *Queue) attempts(ctx context.Context, wrote *bool, op func(context.Conte
 		return struct{}{}, nil
 	})
 	if err != nil {
-		return errorAfter(err, *wrote)
+		return errorAfter(q.explainEnd(ctx, err), *wrote)
 	}
 	return nil
 }

@@ -2,7 +2,10 @@ package sheets
 
 import (
 	"cmp"
+	"context"
 	"errors"
+
+	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
 // Outage returns an error that names the last failure of the service, such as HTTP status 503, a lost connection,
@@ -20,3 +23,22 @@ func (q *Queue) Outage() error {
 
 // causeOfDelay returns what explains a timeout, or nil. An outage comes first, because its retries also use up the quota.
 func (q *Queue) causeOfDelay() error { return cmp.Or(q.Outage(), q.Congestion()) }
+
+// explainEnd names the last failure of the service in err, if that is only the end of ctx. A retry loop returns such
+// an error if ctx has ended before its first attempt.
+func (q *Queue) explainEnd(ctx context.Context, err error) error {
+	_, explained := errors.AsType[*Error](err)
+	_, ofRequest := errors.AsType[*grid.Failure](err)
+	if explained || ofRequest || !errors.Is(err, ctx.Err()) {
+		return err
+	}
+	return &Error{Code: CodeInternalError, Detail: q.client.LastFailure(), Err: err}
+}
+
+// withLastFailure adds the last failure of the service, if there is one, to what a call was waiting for.
+func (q *Queue) withLastFailure(waitedFor string) string {
+	if last := q.client.LastFailure(); last != "" {
+		return waitedFor + ": " + last
+	}
+	return waitedFor
+}

@@ -82,3 +82,20 @@ func TestAnOutageIsForgotten(t *testing.T) {
 		assert.NoError(w, q.Outage())
 	})
 }
+
+// A call of several steps is in this position if its deadline passes between two of them.
+func TestACallThatBeginsAtItsDeadlineNamesTheLastFailure(t *testing.T) {
+	t.Parallel()
+	one(t, func(w world) {
+		w.start()
+		q := w.process()
+		w.failIf(sheetstest.Unavailable, func(sheetstest.Call) bool { return true })
+
+		ended, cancel := context.WithTimeout(w.Context(), 5*time.Second)
+		defer cancel()
+		assert.ErrorContains(w, assert.Err(q.ReadTaskQueueStatus(ended)), "503")
+
+		assert.ErrorContains(w, q.SyncProjection(ended, "Users"), "503")
+		assert.ErrorContains(w, assert.Err(q.Cleanup(ended, sheets.CleanupOptions{})), "503")
+	})
+}

@@ -70,7 +70,7 @@ func (s *state) setPlaces(name string, p *places) {
 func (q *Queue) scanned(ctx context.Context, st *state, ref tableRef) (*places, trail, error) {
 	t := q.large.named(ref.name)
 	if t.scanning.Acquire(ctx, 1) != nil {
-		return nil, trail{}, stillScanning(ctx, ref)
+		return nil, trail{}, q.stillScanning(ctx, ref)
 	}
 	defer t.scanning.Release(1)
 
@@ -91,8 +91,9 @@ func (q *Queue) scanned(ctx context.Context, st *state, ref tableRef) (*places, 
 	return t.found, t.scan.trail, err
 }
 
-func stillScanning(ctx context.Context, ref tableRef) error {
-	return &Error{Code: CodeInternalError, Sheet: ref.title, Detail: "the keys of the table are still being read", Err: &grid.Failure{Err: context.Cause(ctx)}}
+func (q *Queue) stillScanning(ctx context.Context, ref tableRef) error {
+	detail := q.withLastFailure("the keys of the table are still being read")
+	return &Error{Code: CodeInternalError, Sheet: ref.title, Detail: detail, Err: &grid.Failure{Err: context.Cause(ctx)}}
 }
 
 // places returns the result of a finished scan of a canonical sheet.

@@ -113,7 +113,7 @@ func (q *Queue) nextPage(ctx context.Context, t trail, ref tableRef, read rangeR
 			return page, err
 		}
 		if err := schedule.Sleep(ctx, delay); err != nil {
-			return tablePage{}, &grid.Failure{Err: err}
+			return tablePage{}, q.client.Interrupted(err)
 		}
 	}
 }

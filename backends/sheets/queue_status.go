@@ -110,7 +110,7 @@ func (g *gauge) cells(ctx context.Context, client *grid.Client) (_ int, err erro
 	ctx, cancel := patient(ctx)
 	defer cancel()
 	if err := g.lock.Acquire(ctx, 1); err != nil {
-		return 0, err
+		return 0, client.Interrupted(err)
 	}
 	defer g.lock.Release(1)
 	if time.Since(g.taken) >= time.Minute {

@@ -67,7 +67,7 @@ func (q *Queue) cleanup(ctx context.Context, opts CleanupOptions, turn turnFunc)
 	for more := true; more; {
 		var err error
 		if more, err = schedule.Retry(ctx, rescans, c.round); err != nil {
-			return c.total, errorAfter(err, c.wrote)
+			return c.total, errorAfter(q.explainEnd(ctx, err), c.wrote)
 		}
 	}
 	return c.total, nil

@@ -76,7 +76,7 @@ func (q *Queue) syncPaged(ctx context.Context, name string, asked int64, origin 
 	}
 
 	if t.syncing.Acquire(ctx, 1) != nil {
-		return &Error{Code: CodeConflict, Sheet: name, Detail: "another sync of the table is still running", Err: context.Cause(ctx)}
+		return &Error{Code: CodeConflict, Sheet: name, Detail: q.withLastFailure("another sync of the table is still running"), Err: context.Cause(ctx)}
 	}
 	defer t.syncing.Release(1)
 

@@ -1,9 +1,11 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -16,6 +18,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 	"github.com/goferry/goferry/backends/sheets/internal/settle"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/stable/congestion"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -85,8 +88,11 @@ func (db *DB) read(ctx context.Context, s *schema, key string, least *sheets.Rec
 	waits := schedule.Exponential(500 * time.Millisecond).Capped(10 * time.Second).Start()
 	for {
 		seen, err := db.cache(s).read(ctx, key)
-		if err != nil || least == nil || seen.Settled >= least.Sequence {
-			return seen, err
+		if err != nil {
+			return nil, db.explain(err)
+		}
+		if least == nil || seen.Settled >= least.Sequence {
+			return seen, nil
 		}
 		delay, _ := waits.Next(nil) // The read was older than the verdict, or an earlier transaction is open.
 		if err := schedule.Sleep(ctx, delay); err != nil {
@@ -94,6 +100,14 @@ func (db *DB) read(ctx context.Context, s *schema, key string, least *sheets.Rec
 		}
 		db.forget(s.table)
 	}
+}
+
+// explain adds what delays the queue to a timeout of the cache, whose callers leave without the error of the shared read.
+func (db *DB) explain(err error) error {
+	if _, explained := errors.AsType[*sheets.Error](err); explained {
+		return err
+	}
+	return congestion.Explain(err, cmp.Or(db.queue.Outage(), db.queue.Congestion()))
 }
 
 // Transact calls f once, then applies its writes atomically across tables. If f returns an error,

@@ -137,7 +137,7 @@ func retryRead[T any](ctx context.Context, c *Client, op func(context.Context) (
 
 func retryWithin[T any](ctx context.Context, c *Client, limit time.Duration, op func(context.Context) (T, error)) (T, error) {
 	passing := schedule.WhileFailure(Backoff(), func(f *Failure) bool { return f.Kind == Unclear || f.Kind == Throttled })
-	return schedule.Retry(ctx, passing, func(ctx context.Context) (none T, _ error) {
+	return retry(ctx, c, passing, func(ctx context.Context) (none T, _ error) {
 		if err := c.reads.await(ctx); err != nil {
 			return none, c.explainWait(err)
 		}
@@ -145,6 +145,16 @@ func retryWithin[T any](ctx context.Context, c *Client, limit time.Duration, op 
 		defer cancel()
 		return op(ctx)
 	})
+}
+
+// retry is [schedule.Retry] for a request. Its error is or wraps a [*Failure] even if ctx has ended before the first
+// attempt, as that of a caller has who gets its turn at the deadline.
+func retry[T any](ctx context.Context, c *Client, s schedule.Schedule, op func(context.Context) (T, error)) (T, error) {
+	got, err := schedule.Retry(ctx, s, op)
+	if _, attempted := errors.AsType[*Failure](err); err != nil && !attempted {
+		return got, c.Interrupted(err)
+	}
+	return got, err
 }
 
 // Batch sends an atomic batch, once. If the error is nil it was applied, and the view shows the
@@ -167,7 +177,7 @@ func (c *Client) Repeat(ctx context.Context, requests []*sheetsv4.Request, range
 		}
 		return f.Kind == Throttled || f.Kind == Unclear && unclear < 3
 	})
-	return schedule.Retry(ctx, transient, func(ctx context.Context) (*View, error) {
+	return retry(ctx, c, transient, func(ctx context.Context) (*View, error) {
 		if err := c.writes.await(ctx); err != nil {
 			return nil, c.explainWait(err)
 		}

@@ -84,7 +84,7 @@ const (
 // failure classifies the error of a read, or of a batch.
 func (c *Client) failure(ctx context.Context, err error, batch ...*sheetsv4.Request) *Failure {
 	if ended := schedule.Sleep(ctx, 0); ended != nil { // With the cause of its end.
-		return &Failure{Kind: Unclear, Err: ended, Cause: c.LastFailure()}
+		return c.Interrupted(ended)
 	}
 	response, ok := errors.AsType[*googleapi.Error](err)
 	if !ok {

@@ -76,6 +76,25 @@ func TestWhatAnAnswerProves(t *testing.T) {
 	}
 }
 
+func TestARequestThatComesTooLateNamesTheLastFailure(t *testing.T) {
+	t.Parallel()
+	client := (&answering{status: 503}).client(t)
+	requests := []*sheetsv4.Request{grid.DeleteTab(1)}
+	if _, err := client.Batch(t.Context(), requests); err == nil {
+		t.Fatal("the batch succeeded")
+	}
+
+	ended, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+
+	for _, err := range []error{assert.Err(client.Read(ended, "A1")), assert.Err(client.Repeat(ended, requests))} {
+		failure, ok := errors.AsType[*grid.Failure](err)
+		if !ok || !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(failure.Cause, "503") {
+			t.Errorf("got %#v, want a timeout that names the status 503", err)
+		}
+	}
+}
+
 // Zero, false and an empty range end must not be left out on the wire.
 func TestWhatIsSent(t *testing.T) {
 	t.Parallel()

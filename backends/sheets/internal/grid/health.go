@@ -102,6 +102,12 @@ func (c *Client) LastFailure() string {
 	return c.Outage()
 }
 
+// Interrupted returns the failure of a request, or of a wait for one, whose context has ended with err. It names the
+// last failure of the service, which is probably what took the time.
+func (c *Client) Interrupted(err error) *Failure {
+	return &Failure{Kind: Unclear, Err: err, Cause: c.LastFailure()}
+}
+
 // explainWait corrects the error of a wait for the pacer. During an outage, retries use up the pacer's tokens, but
 // a higher quota would not help.
 func (c *Client) explainWait(err error) error {
