@@ -49,10 +49,13 @@ func (s twoStepStates) Save(ctx context.Context, name string, value []byte, etag
 func (s twoStepStates) overwrite(ctx context.Context, name string, value []byte) error {
 	for {
 		_, etag, err := s.Get(ctx, name)
-		if err == nil {
-			err = s.fakeStates.Save(ctx, name, value, etag)
+		if err != nil {
+			return err
 		}
-		if !errors.Is(err, backends.ErrConflict) {
+
+		err = s.fakeStates.Save(ctx, name, value, etag)
+		lostCreate := err != nil && etag == "" // The store refuses that with a plain error.
+		if !lostCreate && !errors.Is(err, backends.ErrConflict) {
 			return err
 		}
 	}
