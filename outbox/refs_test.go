@@ -69,7 +69,7 @@ func TestNewWithRefsPanicsOnBadArguments(t *testing.T) {
 	assert.Panics(t, "MaxRows", func() { outbox.NewWithRefs(Payment.Ident, refsInID, payAgain, outbox.Config{MaxRows: -1}) })
 }
 
-func TestAStepReadsEarlierRows(t *testing.T) {
+func TestEarlierRows_AStepReadsThem(t *testing.T) {
 	t.Parallel()
 	table := newTable()
 	l := newRefsLedger(t, table, outbox.Config{Retry: noRetries})
@@ -213,7 +213,7 @@ func TestTheRequestsOfRefsWithACache(t *testing.T) {
 }
 
 // The step accepts an input whose row is absent, so only a lookup can make its row right.
-func TestTheCacheNeverSaysThatARowIsAbsent(t *testing.T) {
+func TestEarlierRows_TheCacheNeverSaysThatOneIsAbsent(t *testing.T) {
 	t.Parallel()
 	step := func(a Account, p Payment, earlier func(string) (Receipt, bool)) (Account, Receipt, error) {
 		row, _ := earlier("id-0000")
