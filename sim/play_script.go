@@ -12,7 +12,9 @@ import (
 // between it chooses the first option, so that nothing goes wrong.
 //
 // The operations are read, commit and project. With [ForRows] and [ForRowStore], missing, put and
-// clear take the place of project. Check [History.ScriptErr] to be sure that every step happened.
+// clear take the place of project. The fault of read and missing is "fails". Those of a write are
+// "refused", as by a throttle, "reply lost", "reply lost, write delayed" and "crashes, write
+// delayed". Check [History.ScriptErr] to be sure that every step happened.
 func Script(steps ...string) func(options []string) int {
 	return (&script{steps}).choose
 }
