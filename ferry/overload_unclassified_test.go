@@ -118,7 +118,7 @@ func TestWasteIsReported_RetryVouchesForADriversThrottles(t *testing.T) {
 			}
 		})
 
-		assert.Contains(t, log, "most attempts are throttled", "the store keeps refusing", "docs/own-store.md#if-the-store-throttles")
+		assert.Contains(t, log, "most attempts are throttled", "the store keeps refusing", "docs/tuning.md#if-the-store-throttles")
 		assert.NotContains(t, log, "used up")
 	})
 }

@@ -21,10 +21,10 @@ const (
 
 const (
 	adviceWithoutRetry = "if the store has a quota, put a rate limiter or, usually better, throttle.Retry around each of its requests: " +
-		"see docs/own-store.md#if-the-store-throttles"
+		"see docs/tuning.md#if-the-store-throttles"
 
 	// adviceWithRetry does not say that the quota is used up, because a limit that allows no burst refuses long before that.
-	adviceWithRetry = "the store keeps refusing requests: look up its kind of limit in the table at docs/own-store.md#if-the-store-throttles"
+	adviceWithRetry = "the store keeps refusing requests: look up its kind of limit in the table at docs/tuning.md#if-the-store-throttles"
 )
 
 // wasteLog logs when most of the work is wasted by overload, and names the setting that helps. An outage wastes work

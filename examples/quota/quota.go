@@ -6,7 +6,7 @@
 // # Retry
 //
 // [Table] puts throttle.Retry around each request to a small HTTP store. It works with the default lanes, and
-// docs/own-store.md#if-the-store-throttles says which limits it suits. Under overload the store keeps refusing
+// docs/tuning.md#if-the-store-throttles says which limits it suits. Under overload the store keeps refusing
 // many requests.
 //
 // # A limiter

@@ -8,24 +8,22 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// settings are what the manual tells a user to choose.
+// settings are the result of advise.
 type settings struct {
-	lanes     ferry.Config
-	outbox    outbox.Config     // Only its limits are set.
-	retry     schedule.Schedule // For a fold or an outbox.
-	viewRetry schedule.Schedule // For a ProjectedWrite.
-	deadline  time.Duration     // For the callers.
+	lanes     ferry.Config      // For the ferry, or an outbox's Options.Lanes.
+	outbox    outbox.Config     // For outbox.New. Only its limits are set.
+	retry     schedule.Schedule // The Retry of a fold or an outbox.
+	viewRetry schedule.Schedule // The Retry of a ProjectedWrite.
+	deadline  time.Duration     // The least that callers need.
 }
 
-// advise returns the settings for processes that each get up to perSecond inputs for one key. An attempt is a batch that
-// meets no other writer, without the view of a ProjectedWrite. view is the time of that view, or zero if there is none.
+// advise returns the settings for processes that each get up to perSecond inputs for one key, at its peak. An attempt is a
+// batch that meets no other writer, without the view of a ProjectedWrite. view is the time of that whole projection, or
+// zero for other pipelines.
 //
-// Set pools only if the callers submit again at once to the same key, and all processes are about equally near the store.
-// That raises the rate, but the longest wait and the requests per input can more than double, and GatherBelow guards no
-// time limit of the store. Under a tight quota the rate can fall instead.
-//
-// A far process can starve, and the steadier the latency is, the smaller a distance suffices. So can a process without pools:
-// before a rolling deployment sets it, give all callers its deadline.
+// Before you set pools, read its limits in docs/tuning.md#settings-by-the-duration-of-an-attempt. The steadier the
+// latency is, the smaller a distance suffices to starve a process. Before a rolling deployment sets pools, give all
+// callers its deadline.
 func advise(attempt, view time.Duration, processes int, perSecond float64, pools bool) (s settings) {
 	commits := time.Duration(processes) * attempt
 	cycle := commits + view
