@@ -72,7 +72,8 @@ type View[K, ID comparable] struct {
 	// Concurrency limits how many keys are compared at once. Default 8.
 	Concurrency int
 	// Rate limits how many entries Rebuild writes or removes per second, across all keys, with a
-	// burst of up to one second's worth. Default 10,000. For SQLite, see [View.Rebuild].
+	// burst of up to one second's worth. Default 10,000. On SQLite, that can make the writes of other
+	// processes fail: docs/ferryctl.md#verify-and-rebuild says what to set.
 	Rate int
 	// OnFinding, if not nil, is called for each finding. It is called concurrently.
 	OnFinding func(Finding[K, ID])
@@ -93,10 +94,6 @@ func (v View[K, ID]) Verify(ctx context.Context, keys iter.Seq2[K, error]) (Summ
 // Rebuild compares the views of keys as [View.Verify] does, and repairs what it finds, as the package
 // documentation describes. It blocks as long as Rate requires. If it is interrupted, call it again: it
 // writes only what is still missing. An error may also say why an entry was not repaired.
-//
-// If the view is in an SQLite file, Rebuild can hold the file's lock so constantly that the writes of
-// other processes wait for seconds or fail. To prevent that, set Rate to 500 divided by the
-// milliseconds that a commit takes: 50 for 10 ms.
 func (v View[K, ID]) Rebuild(ctx context.Context, keys iter.Seq2[K, error]) (Summary, error) {
 	return v.audit(ctx, keys, verifyAndRepair)
 }

@@ -1,5 +1,15 @@
 -- goferry_events has a row for each stored event of every service. It is for reading, and its columns are stable.
 -- Run this file in one transaction. If Config.Schema is set, replace "goferry." below. See docs/sql.md.
+--
+-- A reader needs rights on tables that also hold states and commands. If a role may see only events, give it a function instead:
+--
+--     BEGIN;
+--     CREATE FUNCTION events_of(service text, key text) RETURNS SETOF goferry_events
+--     LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+--     AS 'SELECT * FROM public.goferry_events WHERE service = $1 AND key = $2';
+--     REVOKE EXECUTE ON FUNCTION events_of FROM PUBLIC;
+--     GRANT EXECUTE ON FUNCTION events_of TO support;
+--     COMMIT;
 
 -- An older view of this name read the tables with its owner's rights. This stops before a reader of that view loses access.
 DO $$

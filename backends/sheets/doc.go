@@ -93,6 +93,10 @@
 // that much per commit or read. [Queue.Submit] has another minute to apply its transaction, and may
 // first wait for the preceding batch. The context bounds everything.
 //
+// If a Submit or a pipeline's call times out waiting for the quota, its error says "the API quota
+// is exhausted", and still matches [context.DeadlineExceeded]. During an outage, the error names
+// that instead. [Queue.Congestion] and [Queue.Outage] report both conditions.
+//
 // # Limits
 //
 // A cell or payload holds 50,000 characters, and a transaction must fit in a 1.8 MB request. The

@@ -46,7 +46,7 @@ func retryCommands() []*cli.Command {
 			"or while some processes lack the destination.",
 		Flags: []cli.Flag{kindFlag(),
 			&cli.StringFlag{Name: "view", Value: stuck.View, Usage: "the stuck `VIEW`: also goferry:route:NAME or goferry:timers"},
-			&cli.BoolFlag{Name: "all", Usage: "have the running service try each command of the view's stuck keys once more, and permanently reject those that fail; never use it during an outage"},
+			&cli.BoolFlag{Name: "all", Usage: "have the running service try each command of the view's stuck keys once more, and permanently reject those that fail; first read the warning above"},
 			&cli.StringFlag{Name: "reason", Value: "rejected by an operator", Usage: "the `TEXT` of the rejection that each receiver records"},
 		},
 		Action: on(reject),
