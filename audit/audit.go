@@ -12,20 +12,6 @@
 // [Orphans] also finds rows that have no log entry. Trimmed entries cannot be compared;
 // [Summary].Trimmed counts them.
 //
-// # Concurrency
-//
-// Verify and Rebuild may run in several processes, concurrently with writers and sweepers. A difference
-// caused by a concurrent commit or projection is never reported as damage. A pending entry is [Late]:
-// a sweeper will project it. Damage that a concurrent projection repairs during Rebuild counts as
-// repaired. An object that changes faster than it can be compared is Late, and so is damage to a record
-// that a concurrent commit makes pending, because its projection repairs it.
-//
-// Two repairs need a gap between a record's commits, and fail with a conflict without one: removing
-// orphans, and writing the view of a record whose commits do not mark it as pending.
-//
-// Callbacks may modify the slices that they receive. With the in-memory stores, maps and pointers
-// inside a state or entry are shared with the store and must not be modified.
-//
 // # Repairs
 //
 // Rebuild writes missing rows and replaces wrong objects. It neither truncates a view nor rewinds a
@@ -40,6 +26,20 @@
 // Orphans are kept unless [View.RemoveOrphans] is set. Never set it if records drop entries, whether
 // through package outbox, [backends.StepForgetting] or your own code. The row of a dropped entry looks
 // like an orphan, but is the only copy.
+//
+// # Concurrency
+//
+// Verify and Rebuild may run in several processes, concurrently with writers and sweepers. A difference
+// caused by a concurrent commit or projection is never reported as damage. A pending entry is [Late]:
+// a sweeper will project it. Damage that a concurrent projection repairs during Rebuild counts as
+// repaired. An object that changes faster than it can be compared is Late, and so is damage to a record
+// that a concurrent commit makes pending, because its projection repairs it.
+//
+// Two repairs need a gap between a record's commits, and fail with a conflict without one: removing
+// orphans, and writing the view of a record whose commits do not mark it as pending.
+//
+// Callbacks may modify the slices that they receive. With the in-memory stores, maps and pointers
+// inside a state or entry are shared with the store and must not be modified.
 package audit
 
 import (

@@ -9,9 +9,19 @@
 // Capped(d).Jittered() spreads capped delays around d; Capped(d).JitteredBetween(0.5, 1) spreads
 // them without exceeding d.
 //
-// Schedules behave like their ZIO 2 namesakes, without outputs and with three differences: a
-// [Schedule.Repeated] that would restart endlessly without progress stops, negative delays become
-// zero, and a finished [Run] stays finished.
+// # Index
+//
+//   - Counts: [Stop], [Once], [Recurs], [Forever].
+//   - Backoff: [Spaced], [Linear], [Exponential], [ExponentialFactor], [Fibonacci], [Durations].
+//   - Fixed rate: [Fixed], [Windowed].
+//   - Combining: [Schedule.And], [Schedule.Or], [Schedule.Then].
+//   - Restarting: [Schedule.Repeated], [Schedule.ResetAfter].
+//   - Time limits: [Schedule.UpTo], [Schedule.Within].
+//   - Errors: [Schedule.While], [Schedule.Until], [WhileFailure], [Schedule.Tap].
+//   - Adjusting delays: [Schedule.Jittered], [Schedule.JitteredBetween], [Schedule.Capped],
+//     [Schedule.AddDelay], [Schedule.Delayed].
+//   - Running: [Retry], [RetryFailures], [Repeat], [Schedule.Start] and [Run.Next], [Sleep].
+//   - Inside a ferry's batch: [Pause], [Holding].
 //
 // # Concurrency
 //
@@ -37,17 +47,9 @@
 // Invalid arguments panic with a message that names them. Panics in callbacks and operations are
 // not recovered.
 //
-// # Index
+// # Differences from ZIO
 //
-//   - Counts: [Stop], [Once], [Recurs], [Forever].
-//   - Backoff: [Spaced], [Linear], [Exponential], [ExponentialFactor], [Fibonacci], [Durations].
-//   - Fixed rate: [Fixed], [Windowed].
-//   - Combining: [Schedule.And], [Schedule.Or], [Schedule.Then].
-//   - Restarting: [Schedule.Repeated], [Schedule.ResetAfter].
-//   - Time limits: [Schedule.UpTo], [Schedule.Within].
-//   - Errors: [Schedule.While], [Schedule.Until], [WhileFailure], [Schedule.Tap].
-//   - Adjusting delays: [Schedule.Jittered], [Schedule.JitteredBetween], [Schedule.Capped],
-//     [Schedule.AddDelay], [Schedule.Delayed].
-//   - Running: [Retry], [RetryFailures], [Repeat], [Schedule.Start] and [Run.Next], [Sleep].
-//   - Inside a ferry's batch: [Pause], [Holding].
+// Schedules behave like their ZIO 2 namesakes, without outputs and with three differences: a
+// [Schedule.Repeated] that would restart endlessly without progress stops, negative delays become
+// zero, and a finished [Run] stays finished.
 package schedule

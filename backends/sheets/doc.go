@@ -32,11 +32,6 @@
 // it fails with a [Code] and has no effect. This holds despite lost responses, delayed or
 // duplicated requests, crashes and clock skew.
 //
-// A failed transaction does not block later ones. One that is incomplete, awaiting a retry or
-// marked as processing by other software does. Throttling, outages and a full spreadsheet only delay
-// a transaction. A process holds no lock or lease, so one that stops blocks no other. A transaction
-// that stops every process that starts it stays pending until [Queue.Discard] removes it.
-//
 // Task IDs are idempotency keys until [Queue.Cleanup] removes their rows. After an unknown outcome,
 // resubmit the same transaction from any process. Redacted tasks without a fingerprint are matched
 // by ID alone.
@@ -57,6 +52,13 @@
 //
 // A corrupted queue row fails only its own transaction. A row manually set to done counts as done.
 // Use [Queue.Reset] rather than setting a row to pending.
+//
+// # What blocks the queue
+//
+// A failed transaction does not block later ones. One that is incomplete, awaiting a retry or
+// marked as processing by other software does. Throttling, outages and a full spreadsheet only delay
+// a transaction. A process holds no lock or lease, so one that stops blocks no other. A transaction
+// that stops every process that starts it stays pending until [Queue.Discard] removes it.
 //
 // # Concurrency control
 //

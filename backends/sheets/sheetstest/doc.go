@@ -9,6 +9,23 @@
 // [Server.Client] and [Server.Service] use no sockets or goroutines, so they work in
 // testing/synctest. [Server.Listen] serves a local port for other clients, such as gspread.
 //
+// # Fault injection
+//
+// [Server.Inject] puts a [Fault] on the nth call of a method; Options.Faults and [Server.SetFaults]
+// choose one per call. Each [Kind] documents whether the call is applied. [Server.DeliverLate]
+// applies delayed writes that have already returned 503.
+//
+// # Inspection
+//
+// [Server.Rows], [Server.Tabs] and [Server.Metadata] return the stored state, bypassing faults.
+// [Server.Edit] simulates manual edits, [Server.Copy] copies a spreadsheet, and [Server.Stats]
+// counts calls and bytes.
+//
+// # Undocumented behaviour
+//
+// Where Google's documentation is silent, the profiles [P1] and [P2] behave differently. Test under
+// both, and do not depend on error messages.
+//
 // # Supported
 //
 // The methods are spreadsheets.create, get, getByDataFilter and batchUpdate; values.get, batchGet,
@@ -33,21 +50,4 @@
 // The only formats are those of [TabEditor.Format], filters hide nothing, and typed dates are not
 // parsed. A table of [TabEditor.AddTable] has only a name and a range. There is no row or column
 // metadata, no named ranges, no Drive, and no user except Options.Account.
-//
-// # Undocumented behaviour
-//
-// Where Google's documentation is silent, the profiles [P1] and [P2] behave differently. Test under
-// both, and do not depend on error messages.
-//
-// # Fault injection
-//
-// [Server.Inject] puts a [Fault] on the nth call of a method; Options.Faults and [Server.SetFaults]
-// choose one per call. Each [Kind] documents whether the call is applied. [Server.DeliverLate]
-// applies delayed writes that have already returned 503.
-//
-// # Inspection
-//
-// [Server.Rows], [Server.Tabs] and [Server.Metadata] return the stored state, bypassing faults.
-// [Server.Edit] simulates manual edits, [Server.Copy] copies a spreadsheet, and [Server.Stats]
-// counts calls and bytes.
 package sheetstest

@@ -27,10 +27,6 @@
 // that no cell can hold, such as an integer beyond 2^53, is rejected before anything is written.
 // [Of] and [Schema] panic on unsupported structs.
 //
-// A time.Time is stored as ISO text. It also reads a date cell, whose wall clock is taken as UTC, and
-// an update keeps that a date cell unless the new time has an offset or is finer than a millisecond.
-// A date cell that is adopted from a visible sheet is read in the spreadsheet's time zone instead.
-//
 // # Transactions
 //
 // [DB.Transact] applies its function's writes atomically across tables:
@@ -68,4 +64,10 @@
 //
 // Errors are this package's or an [*sheets.Error]. Decoding errors name the sheet, row and column.
 // Messages never contain keys or values.
+//
+// # Times
+//
+// A time.Time is stored as ISO text. It also reads a date cell, whose wall clock is taken as UTC, and
+// an update keeps that a date cell unless the new time has an offset or is finer than a millisecond.
+// A date cell that is adopted from a visible sheet is read in the spreadsheet's time zone instead.
 package tables
