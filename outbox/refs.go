@@ -25,6 +25,9 @@ import (
 // An input fails alone if refs panics for it, if its step asks for an ID that refs has not returned, or if it names a row that
 // cannot be decoded. If it names an ID that no row of the table can have, it fails as a bad input, unless it is a duplicate.
 //
+// To let only one of several requests succeed, such as the settlements of a hold, give them one ID. Inputs are never compared,
+// so a "declined" row or a rejection of [Outbox.SubmitInOrder] then answers the others too.
+//
 // # What the step gets
 //
 // A row that was removed, by [Store.Expire] or with SQL, looks like one that never existed. A row that you change with SQL is
@@ -104,7 +107,7 @@ func (p *referrer[S, I, Row]) readFor(table Table[Row], ctx context.Context, key
 	// splits the batch until each input comes first, so it is enough to look up the first ID, which is that input's own.
 	if findErr := record.findErr; findErr != nil && len(ids) > 1 {
 		record, err = p.loggedReadFor(table, ctx, key, ids[:1])
-		record.findErr = findErr
+		record.findErr = fmt.Errorf("outbox: the ID of an input, or one that refs has returned: %w", findErr)
 		return record, err
 	}
 

@@ -254,3 +254,20 @@ func TestAFailedLookupOfRefsKeepsItsError(t *testing.T) {
 	assert.ErrorIs(t, err, errDown)
 	assert.Equal(t, failure.IsPermanent(err), false)
 }
+
+func TestTheRefusalOfAnIDSaysThatItMayBeARef(t *testing.T) {
+	t.Parallel()
+	table := newTable()
+	l := newRefsLedger(t, table, outbox.Config{})
+
+	table.findFault = func(ids []string) error {
+		if len(ids) > 1 {
+			return backends.ErrInvalid
+		}
+		return nil
+	}
+	_, err := l.call(paymentsOf("r<?")...)
+
+	assert.Equal(t, failure.IsBadInput(err), true)
+	assert.Contains(t, err.Error(), "one that refs has returned")
+}

@@ -93,7 +93,7 @@ func TestMistakesWithEarlierRows(t *testing.T) {
 		return closeOnce(held, op, earlier)
 	}
 
-	mustFail(t, holds(onlyTheHold, closeOnce, outbox.Config{}), "which refs has not returned")
+	mustFail(t, holds(onlyTheHold, closeOnce, outbox.Config{}), "which refs has not returned.*Let refs return each ID")
 	mustFail(t, holds(holdOp.refs, ignoresVoids, outbox.Config{}), "more is released than held")
 	mustFail(t, holds(holdOp.refs, changesTheHold, outbox.Config{}), "changed the earlier rows")
 }
