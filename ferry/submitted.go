@@ -12,12 +12,14 @@ import (
 type submissions struct {
 	inputs, singles, inOrder int32
 	mixed                    *callctx.Mixed
+	splitCause               error
 }
 
 // countSubmission notes that w is one of the inputs of b.
 func (b *batch[K, I, O]) countSubmission(w *waiter[K, I, O]) {
 	counts := &b.context.submissions
 	counts.inputs++
+	counts.splitCause = w.splitCause // A part shares its batch with no other input.
 
 	switch {
 	case w.inChain:
@@ -53,6 +55,7 @@ func (c *callContext[K, I, O]) Submitted() callctx.Submitted {
 		Mixed:      c.submissions.mixed,
 		Boxed:      c.convert != nil,
 		Projecting: c.isProjecting(),
+		SplitCause: c.submissions.splitCause,
 	}
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 	"github.com/goferry/goferry/outbox"
-	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -198,46 +197,102 @@ var widerLocks = map[string]lockScene{
 	"a RAISE":             {onSecretNotes("RAISE 'busy (0,1)' USING ERRCODE = 'lock_not_available'"), "SELECT"},
 }
 
-// It is not parallel, because the rows that other tests wait for would make an advisory lock look like one of them.
 func TestAWiderLockSplitsNoBatch(t *testing.T) {
+	t.Parallel()
 	for name, scene := range widerLocks {
 		t.Run(name, func(t *testing.T) { assert.Equal(t, newLockedStock(t, server, scene).splits(), false) })
 	}
 }
 
-// The server does not name the row to the second session that waits for it. The test is not parallel, because other tests lock tables.
-func TestALockedRowWithAnEarlierWaiter(t *testing.T) {
+// The server does not name the row to the second session that waits for it.
+func TestALockedRowSplitsOnlyTheBatchOfItsFirstWaiter(t *testing.T) {
+	t.Parallel()
 	s := newLockedStock(t, server, lockedInvoice)
+
+	earlier := assert.Value(s.owner.Acquire(t.Context()))
+	defer earlier.Release()
+	pid := earlier.Conn().PgConn().PID()
 
 	var waiter sync.WaitGroup
 	defer waiter.Wait()
 	defer s.unlock()
-	waiter.Go(func() { assert.NoError(t, assert.Err(s.owner.Exec(t.Context(), s.db.In(lockInvoice)))) })
-	for s.value("SELECT count(*) FROM pg_locks WHERE locktype = 'tuple'") == "0" {
+	waiter.Go(func() { _, _ = earlier.Exec(t.Context(), s.db.In(lockInvoice)) })
+	for s.value(fmt.Sprintf("SELECT count(*) FROM pg_locks WHERE locktype = 'tuple' AND pid = %d", pid)) == "0" {
 		time.Sleep(time.Millisecond)
 	}
+	assert.Equal(t, s.splits(), false)
 
+	run(t, s.owner, fmt.Sprintf("SELECT pg_cancel_backend(%d)", pid))
+	waiter.Wait()
 	assert.Equal(t, s.splits(), true)
-
-	t.Run("beside a locked table", func(t *testing.T) {
-		assert.Equal(t, newLockedStock(t, server, widerLocks["the trigger's table"]).splits(), false)
-	})
 }
 
-func TestALockedRowLetsOnlyItsOwnRowsWait(t *testing.T) {
+func TestProcessesThatNeedOneLockedRowCommitTheirOtherInputs(t *testing.T) {
 	t.Parallel()
 	s := newLockedStock(t, server, lockedInvoice)
-	write := movementsWith(outbox.Config{Retry: schedule.Recurs(0)}).Provide(s.inTwoWrites().store)
+
+	var processes sync.WaitGroup
+	for _, key := range []string{"x", "y", "z"} {
+		db := open(t, newPool(t, server.ConnString("postgres")+" pool_max_conns=4", nil), s.config)
+		store := outbox.OnEngine[movement](assert.Value(openMovements(t.Context(), db)))
+		stock := openOutbox(t, movementsWith(outbox.Config{}), store, func(movement) string { return key })
+
+		processes.Go(func() {
+			_, errs := stock.SubmitAll(t.Context(), []movement{movementOf("a"), blockedMovement("b"), movementOf("c")})
+			assert.NoError(t, errs[0])
+			wantRetriable(t, errs[1])
+			assert.NoError(t, errs[2])
+		})
+	}
+	processes.Wait()
+
+	assert.Equal(t, s.value("SELECT count(*) FROM SCHEMA.movement"), "7")
+}
+
+func TestALoneInputWaitsForALockedRowOnceDespiteTheCache(t *testing.T) {
+	t.Parallel()
+	s := newLockedStock(t, server, lockedInvoice)
+	stock := s.openOutbox()
+	for i := range 3 {
+		assert.Value(stock.Submit(t.Context(), movementOf(fmt.Sprint(i))))
+	}
 
 	before := s.waits()
-	outcomes := assert.Value(write.Call(t.Context(), "k", []movement{movementOf("a"), blockedMovement("b"), movementOf("c")}))
-	assert.Equal(t, outcomes[1].Status, projected.Committed)
-	assert.Equal(t, s.rows(), "first:1 a:2 c:4")
+	wantRetriable(t, assert.Err(stock.Submit(t.Context(), blockedMovement("b"))))
 	assert.Equal(t, s.waits()-before, 1)
+}
 
-	s.unlock()
-	assert.Value(write.Resume(t.Context(), "k"))
-	assert.Equal(t, s.rows(), "first:1 a:2 b:3 c:4")
+func TestAPartWaitsInFullWhereItsBatchHasNot(t *testing.T) {
+	t.Parallel()
+	s := newLockedStock(t, server, lockedInvoice)
+	other := newLockedStock(t, server, lockedInvoice)
+
+	for name, next := range map[string]struct {
+		stock lockedStock
+		key   string
+	}{"another key": {s, "l"}, "another table": {other, "k"}} {
+		t.Run(name, func(t *testing.T) {
+			writeBatch := movementsWith(outbox.Config{}).Provide(s.store)
+			writePart := movementsWith(outbox.Config{}).Provide(next.stock.store)
+			var waitsOfParts int
+
+			call := func(ctx context.Context, key string, inputs []movement) ([]int, error) {
+				if len(inputs) > 1 {
+					return nil, assert.Err(writeBatch.Call(ctx, key, inputs))
+				}
+
+				before := next.stock.waits()
+				_, err := writePart.Call(ctx, next.key, inputs)
+				waitsOfParts += next.stock.waits() - before
+				return nil, err
+			}
+			lanes := ferry.PerKey(ferry.Config{Linger: time.Hour, MaxBatch: 2}, func(movement) string { return "k" }, call)
+			defer lanes.Close(t.Context())
+
+			lanes.SubmitAll(t.Context(), []movement{blockedMovement("a"), blockedMovement("b")})
+			assert.Equal(t, waitsOfParts, 2)
+		})
+	}
 }
 
 // It is not parallel, because it sets the environment for its server.

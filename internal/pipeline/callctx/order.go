@@ -22,6 +22,9 @@ type Submitted struct {
 
 	// Projecting says that a view is running, which may be the one that calls the fold.
 	Projecting bool
+
+	// SplitCause is the error of the batch that this one is a part of, or nil.
+	SplitCause error
 }
 
 // Mixed tells the inputs of SubmitInOrder from the others of their batch.

@@ -1,0 +1,31 @@
+package ferry_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/stable/hint"
+)
+
+func TestOnlyThePartsOfABatchKnowWhyItWasSplit(t *testing.T) {
+	t.Parallel()
+	refusal := &divisible{culprit: -1}
+	var knew []bool
+
+	call := func(ctx context.Context, _ int, inputs []int) ([]int, error) {
+		knew = append(knew, hint.SplitCause(ctx) == error(refusal))
+		if len(inputs) > 1 {
+			return nil, refusal
+		}
+		return inputs, nil
+	}
+	f := ferry.PerKey(ferry.Config{Linger: time.Hour, MaxBatch: 2}, func(int) int { return 1 }, call)
+	defer f.Close(t.Context())
+
+	f.SubmitAll(t.Context(), []int{1, 2})
+	f.SubmitAll(t.Context(), []int{3, 4})
+	assert.EqualSlices(t, knew, []bool{false, true, true, false, true, true})
+}
