@@ -28,13 +28,13 @@ import (
 
 // rowLockError says that a commit has waited for Config.LockTimeout, and a row that it needs was still locked.
 type rowLockError struct {
-	table string
+	table *userTable
 	key   storeKey // The text omits it.
 	cause error
 }
 
 func (e *rowLockError) Error() string {
-	return fmt.Sprintf("table %s: another transaction has locked a row that the insert needs: %v", e.table, e.cause)
+	return fmt.Sprintf("table %s: another transaction has locked a row that the insert needs: %v", e.table.layout.Name(), e.cause)
 }
 
 func (e *rowLockError) Unwrap() error { return e.cause }
@@ -56,14 +56,14 @@ func (t *userTable) commitAroundRowLocks(ctx context.Context, group *writeGroup[
 	}
 
 	pgErr, _ := errors.AsType[*pgconn.PgError](err)
-	cause := &rowLockError{table: t.layout.Name(), key: op.storeKey, cause: pgerr.Redact(pgErr)}
+	cause := &rowLockError{table: t, key: op.storeKey, cause: pgerr.Redact(pgErr)}
 	return &backends.Error{Class: backends.ErrRefused, Err: &indirectError{cause}}
 }
 
 // hasWaited reports whether ctx belongs to a part of a batch whose commit of key to t has timed out on a row's lock.
 func (t *userTable) hasWaited(ctx context.Context, key storeKey) bool {
 	earlier, ok := errors.AsType[*rowLockError](hint.SplitCause(ctx))
-	return ok && earlier.table == t.layout.Name() && earlier.key == key
+	return ok && earlier.table == t && earlier.key == key
 }
 
 // commitPart runs op in transactions of its own, and gives up at once on a locked row. It retries after any other lock
