@@ -12,20 +12,6 @@
 // [Orphans] also finds rows that have no log entry. Trimmed entries cannot be compared;
 // [Summary].Trimmed counts them.
 //
-// # Concurrency
-//
-// Verify and Rebuild may run in several processes, concurrently with writers and sweepers. A difference
-// caused by a concurrent commit or projection is never reported as damage. A pending entry is [Late]:
-// a sweeper will project it. Damage that a concurrent projection repairs during Rebuild counts as
-// repaired. An object that changes faster than it can be compared is Late, and so is damage to a record
-// that a concurrent commit makes pending, because its projection repairs it.
-//
-// Two repairs need a gap between a record's commits, and fail with a conflict without one: removing
-// orphans, and writing the view of a record whose commits do not mark it as pending.
-//
-// Callbacks may modify the slices that they receive. With the in-memory stores, maps and pointers
-// inside a state or entry are shared with the store and must not be modified.
-//
 // # Repairs
 //
 // Rebuild writes missing rows and replaces wrong objects. It neither truncates a view nor rewinds a
@@ -40,6 +26,20 @@
 // Orphans are kept unless [View.RemoveOrphans] is set. Never set it if records drop entries, whether
 // through package outbox, [backends.StepForgetting] or your own code. The row of a dropped entry looks
 // like an orphan, but is the only copy.
+//
+// # Concurrency
+//
+// Verify and Rebuild may run in several processes, concurrently with writers and sweepers. A difference
+// caused by a concurrent commit or projection is never reported as damage. A pending entry is [Late]:
+// a sweeper will project it. Damage that a concurrent projection repairs during Rebuild counts as
+// repaired. An object that changes faster than it can be compared is Late, and so is damage to a record
+// that a concurrent commit makes pending, because its projection repairs it.
+//
+// Two repairs need a gap between a record's commits, and fail with a conflict without one: removing
+// orphans, and writing the view of a record whose commits do not mark it as pending.
+//
+// Callbacks may modify the slices that they receive. With the in-memory stores, maps and pointers
+// inside a state or entry are shared with the store and must not be modified.
 package audit
 
 import (
@@ -72,7 +72,8 @@ type View[K, ID comparable] struct {
 	// Concurrency limits how many keys are compared at once. Default 8.
 	Concurrency int
 	// Rate limits how many entries Rebuild writes or removes per second, across all keys, with a
-	// burst of up to one second's worth. Default 10,000. For SQLite, see [View.Rebuild].
+	// burst of up to one second's worth. Default 10,000. On SQLite, that can make the writes of other
+	// processes fail: docs/ferryctl.md#verify-and-rebuild says what to set.
 	Rate int
 	// OnFinding, if not nil, is called for each finding. It is called concurrently.
 	OnFinding func(Finding[K, ID])
@@ -93,10 +94,6 @@ func (v View[K, ID]) Verify(ctx context.Context, keys iter.Seq2[K, error]) (Summ
 // Rebuild compares the views of keys as [View.Verify] does, and repairs what it finds, as the package
 // documentation describes. It blocks as long as Rate requires. If it is interrupted, call it again: it
 // writes only what is still missing. An error may also say why an entry was not repaired.
-//
-// If the view is in an SQLite file, Rebuild can hold the file's lock so constantly that the writes of
-// other processes wait for seconds or fail. To prevent that, set Rate to 500 divided by the
-// milliseconds that a commit takes: 50 for 10 ms.
 func (v View[K, ID]) Rebuild(ctx context.Context, keys iter.Seq2[K, error]) (Summary, error) {
 	return v.audit(ctx, keys, verifyAndRepair)
 }

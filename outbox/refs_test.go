@@ -69,7 +69,7 @@ func TestNewWithRefsPanicsOnBadArguments(t *testing.T) {
 	assert.Panics(t, "MaxRows", func() { outbox.NewWithRefs(Payment.Ident, refsInID, payAgain, outbox.Config{MaxRows: -1}) })
 }
 
-func TestAStepReadsEarlierRows(t *testing.T) {
+func TestEarlierRows_AStepReadsThem(t *testing.T) {
 	t.Parallel()
 	table := newTable()
 	l := newRefsLedger(t, table, outbox.Config{Retry: noRetries})
@@ -213,7 +213,7 @@ func TestTheRequestsOfRefsWithACache(t *testing.T) {
 }
 
 // The step accepts an input whose row is absent, so only a lookup can make its row right.
-func TestTheCacheNeverSaysThatARowIsAbsent(t *testing.T) {
+func TestEarlierRows_TheCacheNeverSaysThatOneIsAbsent(t *testing.T) {
 	t.Parallel()
 	step := func(a Account, p Payment, earlier func(string) (Receipt, bool)) (Account, Receipt, error) {
 		row, _ := earlier("id-0000")
@@ -253,4 +253,21 @@ func TestAFailedLookupOfRefsKeepsItsError(t *testing.T) {
 
 	assert.ErrorIs(t, err, errDown)
 	assert.Equal(t, failure.IsPermanent(err), false)
+}
+
+func TestTheRefusalOfAnIDSaysThatItMayBeARef(t *testing.T) {
+	t.Parallel()
+	table := newTable()
+	l := newRefsLedger(t, table, outbox.Config{})
+
+	table.findFault = func(ids []string) error {
+		if len(ids) > 1 {
+			return backends.ErrInvalid
+		}
+		return nil
+	}
+	_, err := l.call(paymentsOf("r<?")...)
+
+	assert.Equal(t, failure.IsBadInput(err), true)
+	assert.Contains(t, err.Error(), "one that refs has returned")
 }
