@@ -4,11 +4,8 @@ import (
 	"context"
 	"reflect"
 	"slices"
-	"sync/atomic"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // txPart is what a view made by [InTx] needs in order to run in the transaction of a commit. The parts of several
@@ -17,8 +14,8 @@ type txPart[R any, K comparable, L any] struct {
 	name   string       // the name of the view
 	txType reflect.Type // the type of transaction that the view's function takes
 
-	// write projects, in tx, the entries that the commit appends: those that the log next has beyond the log read.
-	write func(env R, ctx context.Context, tx any, key K, read, next L) error
+	// write projects, in args.Tx, the entries that the commit appends: those that the log next has beyond the log read.
+	write func(env R, ctx context.Context, args backends.TxArgs, key K, read, next L) error
 }
 
 // partsKey is the context key under which a view made by [Views] passes the [txPart] values of all the joined views
@@ -56,7 +53,7 @@ func joinCommits[R any, K comparable, ID comparable, L any](
 // that view. The transaction runs that view and the views that [Views] has joined with it, as far as eligibleParts
 // admits them. If one of them fails, the entries are committed without any view, and each view is projected
 // separately afterwards.
-func commitWithViews[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
+func commitWithViews[R TxStore[K, S, ID, T], K comparable, S any, ID comparable, T any](
 	own []*txPart[R, K, backends.Log[S, ID, T]], env R, ctx context.Context, key K, read, next backends.Log[S, ID, T],
 ) (backends.Log[S, ID, T], error) {
 	parts := eligibleParts(ctx, own, read)
@@ -64,24 +61,15 @@ func commitWithViews[Tx any, R TxStore[K, S, ID, T], K comparable, S any, ID com
 		return env.Commit(ctx, key, read, next) // The store itself rejects an invalid commit.
 	}
 
-	// CommitWith takes one view and one write function, so the other views are named in a hint in the context. The
-	// engine calls the function once for each view that it wants written, and first stores the index of that view in
-	// the variable running.
-	txCtx := callctx.WithTx[Tx](ctx)
-	running := new(atomic.Int32)
-	if len(parts) > 1 {
-		hints := hint.Of(ctx)
-		hints.Running = running
-		hints.Views = make([]string, len(parts)-1)
-		for i, part := range parts[1:] {
-			hints.Views[i] = part.name
+	views := make([]backends.TxView, len(parts))
+	for i, part := range parts {
+		write := func(ctx context.Context, args backends.TxArgs) error {
+			return part.write(env, ctx, args, key, read, next)
 		}
-		txCtx = hint.With(txCtx, hints)
+		views[i] = backends.TxView{Name: part.name, TxType: part.txType, Write: write}
 	}
 
-	log, err := env.CommitWith(txCtx, key, read, next, parts[0].name, func(ctx context.Context, tx any) error {
-		return parts[running.Load()].write(env, ctx, tx, key, read, next)
-	})
+	log, err := env.CommitWith(ctx, key, read, next, views)
 	if isRefused(err) {
 		return env.Commit(ctx, key, read, next)
 	}

@@ -18,11 +18,10 @@ type jointShelf struct {
 }
 
 func (s *jointShelf) CommitWith(
-	ctx context.Context, key string, read, next txLog, _ string, write func(context.Context, any) error,
+	ctx context.Context, key string, read, next txLog, views []backends.TxView,
 ) (txLog, error) {
-	hints := hint.Of(ctx)
-	for i := range 1 + len(hints.Views) {
-		if err := hints.Run(ctx, i, write, &s.tx); err != nil {
+	for _, view := range views {
+		if err := view.Write(ctx, backends.TxArgs{Tx: &s.tx}); err != nil {
 			return txLog{}, err
 		}
 	}
@@ -32,7 +31,10 @@ func (s *jointShelf) CommitWith(
 func TestJoinedViewsRunInTheTransactionOfTheCommit(t *testing.T) {
 	t.Parallel()
 	named := func(name string) projected.LogView[*jointShelf, string, string, txLog] {
-		return projected.InTx(name, func(_ *jointShelf, _ context.Context, tx *[]string, _ string, _ []backends.At[string, int]) error {
+		return projected.InTx(name, func(_ *jointShelf, ctx context.Context, tx *[]string, _ string, _ []backends.At[string, int]) error {
+			if hint.Of(ctx).Unread {
+				t.Errorf("the view %s could pass the hints of its commit on to another", name)
+			}
 			*tx = append(*tx, name)
 			return nil
 		})
@@ -45,7 +47,8 @@ func TestJoinedViewsRunInTheTransactionOfTheCommit(t *testing.T) {
 		func(sum int, p posting, _ int64) (int, int, int, bool) { return sum + p.Amount, p.Amount, 0, true },
 		func(backends.At[string, int]) int { return 0 },
 		schedule.Recurs(0), views)
-	mustCall(t, write.Fold.Provide(s).Call, "k", postings(0, 1))
+	hinted := hint.With(t.Context(), hint.Commit{Unread: true})
+	assert.Must(t, assert.Err(write.Fold.Provide(s).Call(hinted, "k", postings(0, 1))))
 
 	assert.EqualSlices(t, s.tx, []string{"a", "b", "c"})
 }

@@ -52,10 +52,10 @@ func (s *shelf) put(_ context.Context, _ string, rows []backends.At[string, int]
 	return errs
 }
 
-// within runs write in a transaction, which adds rows if do succeeds.
-func (s *shelf) within(ctx context.Context, write func(context.Context, any) error, do func() error) error {
+// within runs view in a transaction, which adds rows if do succeeds.
+func (s *shelf) within(ctx context.Context, view backends.TxView, do func() error) error {
 	var added []int64
-	if err := write(ctx, &added); err != nil {
+	if err := view.Write(ctx, backends.TxArgs{Tx: &added}); err != nil {
 		return &backends.Error{Op: "write", Class: backends.ErrRefused, Err: err}
 	}
 	if err := do(); err != nil {
@@ -69,12 +69,12 @@ func (s *shelf) within(ctx context.Context, write func(context.Context, any) err
 	return nil
 }
 
-func (s *shelf) CommitWith(ctx context.Context, key string, read, next txLog, view string, write func(context.Context, any) error) (stored txLog, err error) {
-	err = s.within(ctx, write, func() error {
+func (s *shelf) CommitWith(ctx context.Context, key string, read, next txLog, views []backends.TxView) (stored txLog, err error) {
+	err = s.within(ctx, views[0], func() error {
 		if stored, err = s.Commit(ctx, key, read, next); err != nil {
 			return err
 		}
-		mark, _ := stored.Mark(view)
+		mark, _ := stored.Mark(views[0].Name)
 		mark, err = s.Move(ctx, key, mark, backends.Move{Shown: stored.Len})
 		stored = stored.Stored(stored.Fence, []backends.Mark{mark})
 		return err
@@ -82,8 +82,8 @@ func (s *shelf) CommitWith(ctx context.Context, key string, read, next txLog, vi
 	return stored, err
 }
 
-func (s *shelf) MoveWith(ctx context.Context, key string, read backends.Mark, next backends.Move, write func(context.Context, any) error) (moved backends.Mark, err error) {
-	err = s.within(ctx, write, func() error {
+func (s *shelf) MoveWith(ctx context.Context, key string, read backends.Mark, next backends.Move, view backends.TxView) (moved backends.Mark, err error) {
+	err = s.within(ctx, view, func() error {
 		moved, err = s.Move(ctx, key, read, next)
 		return err
 	})

@@ -31,13 +31,13 @@ type txBank struct {
 
 func newTxBank() *txBank { return &txBank{LogStore: memory.NewLog[string, int, string, int]()} }
 
-// within runs write and then do. If one of them fails there are no rows.
-func (b *txBank) within(ctx context.Context, op string, write func(context.Context, any) error, do func() error) error {
+// within runs view and then do. If one of them fails there are no rows.
+func (b *txBank) within(ctx context.Context, op string, view backends.TxView, do func() error) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.ops = append(b.ops, op)
 	var added []int
-	if err := write(ctx, &added); err != nil {
+	if err := view.Write(ctx, backends.TxArgs{Tx: &added}); err != nil {
 		return &backends.Error{Op: "write", Class: backends.ErrRefused, Err: err}
 	}
 	err := do()
@@ -47,12 +47,12 @@ func (b *txBank) within(ctx context.Context, op string, write func(context.Conte
 	return err
 }
 
-func (b *txBank) CommitWith(ctx context.Context, key string, read, next txLog, view string, write func(context.Context, any) error) (stored txLog, err error) {
-	err = b.within(ctx, "commit", write, func() error {
+func (b *txBank) CommitWith(ctx context.Context, key string, read, next txLog, views []backends.TxView) (stored txLog, err error) {
+	err = b.within(ctx, "commit", views[0], func() error {
 		if stored, err = b.Commit(ctx, key, read, next); err != nil {
 			return err
 		}
-		mark, _ := stored.Mark(view)
+		mark, _ := stored.Mark(views[0].Name)
 		moved, err := b.Move(ctx, key, mark, backends.Move{Shown: stored.Len})
 		stored = stored.Stored(stored.Fence, []backends.Mark{moved})
 		return err
@@ -60,8 +60,8 @@ func (b *txBank) CommitWith(ctx context.Context, key string, read, next txLog, v
 	return stored, err
 }
 
-func (b *txBank) MoveWith(ctx context.Context, key string, read backends.Mark, next backends.Move, write func(context.Context, any) error) (moved backends.Mark, err error) {
-	err = b.within(ctx, "move", write, func() error {
+func (b *txBank) MoveWith(ctx context.Context, key string, read backends.Mark, next backends.Move, view backends.TxView) (moved backends.Mark, err error) {
+	err = b.within(ctx, "move", view, func() error {
 		moved, err = b.Move(ctx, key, read, next)
 		return err
 	})

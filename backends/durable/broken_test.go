@@ -129,18 +129,6 @@ func (b broken) DeleteLog(ctx context.Context, key string, fence backends.Fence)
 	return b.logMaps.DeleteLog(ctx, key, fence)
 }
 
-// tablesOf is for one check of [enginetest.InTx] that uses one key.
-func tablesOf(m *txMaps) enginetest.Tables[*[]string] {
-	return enginetest.Tables[*[]string]{
-		Kind:         func(string) durable.Kind { return durable.LogsOnly(m) },
-		Insert:       func(tx *[]string, _ context.Context, _, id string) error { *tx = append(*tx, id); return nil },
-		Fail:         func(*[]string, context.Context) {},
-		Remove:       func(*testing.T, string, string) {},
-		Rows:         func(*testing.T, string) []string { return m.lines },
-		Transactions: func() uint64 { return uint64(m.count) },
-	}
-}
-
 // The suites run in a child process, because they must fail.
 func TestBrokenEnginesAreCaught(t *testing.T) {
 	t.Parallel()
@@ -149,7 +137,7 @@ func TestBrokenEnginesAreCaught(t *testing.T) {
 		open := func(string) broken { return broken{newLogMaps(), defect} }
 		t.Run("enginetest", func(t *testing.T) {
 			enginetest.Logs(t, open, enginetest.Options{})
-			enginetest.InTx(t, tablesOf(&txMaps{logMaps: newLogMaps(), leaks: defect == "ExactlyOnceInTx: no rollback"}))
+			enginetest.InTx(t, tablesOf(newTxMaps(defect)))
 		})
 		if !strings.Contains(defect, " ") { // With the default codecs and inputs.
 			t.Run("sim", sim.ForLogStore(func(*testing.T) *storetest.NameLogs { return durable.NewLog[string, int, string, string](open("")) }).Test)
@@ -169,6 +157,7 @@ func TestBrokenEnginesAreCaught(t *testing.T) {
 		"DenseOffsets: no fence": "stale_writes", "MonotonicCheckpoints: no fence": "stale_writes", "DiscoverableBacklog: early length": "move_races_commit", "EveryViewTracked: early registry": "register_races_commit",
 		"ExactlyOnceInTx: no rollback": "refused_for_now", "RecordedSkips: no skips": "left_out", "SafeTrimming: early checkpoints": "skip_races_trim", "AtomicDeletion: early fence": "delete_races_commit",
 		"DenseOffsets: early fence": "delete_races_commit", "AtomicDeletion: early fence in a second request": "delete_races_commit", "early state": "one_moment",
+		"JointCheckpoints: one view": "joined", "JointCheckpoints: no checkpoints": "only_current_views", "JointCheckpoints: reversed views": "only_current_views",
 	} {
 		all += "|" + check
 		cores := []string{"2"}

@@ -9,9 +9,11 @@ import (
 
 // Logs wraps a store of logs. Reading entries or skipped entries gets the faults of [Read], listing
 // pending keys those of [List], and advancing a checkpoint those of [Clear]. Registering a view
-// gets none. Logs panics if f or inner is nil, and names it.
+// gets none. Logs panics if f or inner is nil, and names it. It also panics if inner has a method of
+// projected.TxStore without implementing that interface.
 func Logs[K comparable, S any, ID comparable, T any](f *Faults, inner backends.LogStore[K, S, ID, T]) backends.LogStore[K, S, ID, T] {
 	mustWrap("Logs", f, inner)
+	mustMatchTxStore(inner)
 	return logStore[K, S, ID, T]{inner, f}
 }
 

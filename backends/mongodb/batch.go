@@ -2,14 +2,13 @@ package mongodb
 
 import (
 	"context"
+	"reflect"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // Batch collects the writes of a transactional view whose function takes a *Batch instead of a [Tx].
@@ -51,36 +50,28 @@ func (b *Batch) send(ctx context.Context, database *mongo.Database, limit time.D
 	return nil
 }
 
-// ForTx returns the engine for views whose function takes the type of tx.
-func (e engine) ForTx(tx any) durable.TxEngine {
-	if _, ok := tx.(*Batch); ok {
-		return batchEngine{e}
-	}
-	return e
-}
+// takesBatch reports whether the function of view takes a [Batch]. Such a function only queues writes, so it runs before
+// the transaction, and its key can share that transaction with others.
+func takesBatch(view backends.TxView) bool { return view.TxType == reflect.TypeFor[*Batch]() }
 
-// batchEngine runs views that take a [Batch]. Such a view only queues writes, so its function runs before the
-// transaction, and its key can share that transaction with others.
-type batchEngine struct{ engine }
-
-func (e batchEngine) CommitLogWith(
-	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string, write viewFunc,
-) (backends.Fence, []backends.Mark, error) {
-	views := viewsOf(ctx, view, write)
-	for i, v := range views {
+// commitWithBatches collects the writes of views, and then runs them in one transaction with c.
+func (e engine) commitWithBatches(ctx context.Context, c logCommit, views []backends.TxView) (backends.Fence, []backends.Mark, error) {
+	steps := make([]commitView, len(views))
+	for i, view := range views {
 		b := new(Batch)
-		if err := v.write(hint.WithViewTimeout(ctx, e.viewTimeout), b); err != nil {
+		if err := e.funcOf(view)(ctx, b); err != nil {
 			return 0, nil, refused(viewCause(err))
 		}
-		views[i].step = e.batchStep(b, e.viewTimeout)
+		steps[i] = commitView{name: view.Name, step: e.batchStep(b, e.viewTimeout)}
 	}
 
-	return e.commitWithViews(ctx, logCommit{key: key, fence: fence, state: state, added: added, shared: true}, views)
+	c.shared = true
+	return e.commitWithViews(ctx, c, steps)
 }
 
 // batchStep returns the part of a transaction that applies b. In a shared transaction it adds the writes of b to those
 // of the other keys. Otherwise it sends them, within limit.
-func (e batchEngine) batchStep(b *Batch, limit time.Duration) txFunc {
+func (e engine) batchStep(b *Batch, limit time.Duration) txFunc {
 	alone := e.viewStep(func(ctx context.Context, _ any) error { return b.send(ctx, e.database, limit) })
 
 	return func(ctx context.Context, w *writeSet) error {
@@ -94,18 +85,19 @@ func (e batchEngine) batchStep(b *Batch, limit time.Duration) txFunc {
 	}
 }
 
-func (e batchEngine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write viewFunc) (backends.Mark, error) {
+// moveWithBatch collects the writes of a view, and then runs them in one transaction with the checkpoint update.
+func (e engine) moveWithBatch(ctx context.Context, key string, read backends.Mark, move backends.Move, write viewFunc) (backends.Mark, error) {
 	b := new(Batch)
-	if err := write(hint.WithViewTimeout(ctx, e.viewTimeout), b); err != nil {
+	if err := write(ctx, b); err != nil {
 		return backends.Mark{}, refused(viewCause(err))
 	}
 	return e.move(ctx, key, read, move, e.batchStep(b, e.catchUpTimeout()), true)
 }
 
-// RepairView calls write inside the transaction, unlike the other methods, because write checks the view while the
+// repairWithBatch calls write inside the transaction, unlike a commit or a move, because write checks the view while the
 // checkpoint is locked.
-func (e batchEngine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
-	return e.engine.RepairView(ctx, key, view, func(ctx context.Context, _ any) error {
+func (e engine) repairWithBatch(ctx context.Context, key, view string, write viewFunc) error {
+	return e.repairView(ctx, key, view, func(ctx context.Context, _ any) error {
 		var b Batch
 		if err := write(ctx, &b); err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
@@ -58,10 +59,10 @@ func TestCancellationEndsTheTransaction(t *testing.T) {
 	h := newDB(t, replicaSet)
 	assert.Must(t, h.logs.Register(t.Context(), "v"))
 	ctx, cancel := context.WithCancel(t.Context())
-	_, _, err := h.logs.CommitLogWith(ctx, "k", 0, []byte{}, entries(0, 1), "v", func(context.Context, any) error {
+	_, _, err := h.logs.CommitLogWith(ctx, "k", 0, []byte{}, entries(0, 1), storetest.TxViews("v", func(context.Context, any) error {
 		cancel()
 		return ctx.Err()
-	})
+	}))
 	assert.ErrorIs(t, err, context.Canceled)
 	assert.Must(t, h.Close())
 	open := command(t, h.admin(), `{"aggregate": 1, "cursor": {}, "pipeline": [{"$currentOp": {}}, {"$match": {"type": "idleSession", "appName": %q}}]}`, h.database.Name())
@@ -88,10 +89,10 @@ func TestViewErrors(t *testing.T) {
 		{bson.M{"large": make([]byte, 17<<20)}, backends.ErrTooLarge},
 	}
 	for i, test := range tests {
-		_, _, err := h.logs.CommitLogWith(t.Context(), "k", 0, []byte{}, entries(0, 1), "v", func(ctx context.Context, tx any) error {
+		_, _, err := h.logs.CommitLogWith(t.Context(), "k", 0, []byte{}, entries(0, 1), storetest.TxViews("v", func(ctx context.Context, tx any) error {
 			_, err := tx.(mongodb.Tx).Collection("rows").InsertOne(ctx, test.row)
 			return fmt.Errorf("wrapped: %w", err)
-		})
+		}))
 		if !errors.Is(err, test.want) || !failure.IsPermanent(err) || strings.Contains(err.Error(), secret) {
 			t.Errorf("row %d: got %v, want a permanent %v without the value", i, err, test.want)
 		}
@@ -126,9 +127,9 @@ func TestViewCannotWeakenTheCommit(t *testing.T) {
 		}
 	})
 	for name, test := range tests {
-		_, _, err := h.logs.CommitLogWith(t.Context(), name, 0, []byte{}, entries(0, 1), "v", func(ctx context.Context, _ any) error {
+		_, _, err := h.logs.CommitLogWith(t.Context(), name, 0, []byte{}, entries(0, 1), storetest.TxViews("v", func(ctx context.Context, _ any) error {
 			return test.view(ctx, mongo.SessionFromContext(ctx))
-		})
+		}))
 		if !errors.Is(err, test.want) {
 			t.Errorf("%s: got %v, want %v", name, err, test.want)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/internal/assert"
 )
 
@@ -77,10 +78,10 @@ func TestBlockedTrimLocksNothing(t *testing.T) {
 func TestCommitsDuringACatchUp(t *testing.T) {
 	t.Parallel()
 	a, b := twoProcesses(t)
-	_, err := a.logs.MoveMarkWith(t.Context(), "k", a.add(t, "k", 1).Marks[0], backends.Move{Shown: 1}, func(context.Context, any) error {
+	_, err := a.logs.MoveMarkWith(t.Context(), "k", a.add(t, "k", 1).Marks[0], backends.Move{Shown: 1}, storetest.TxView("v", func(context.Context, any) error {
 		b.add(t, "k", 1)
 		return nil
-	})
+	}))
 	assert.Must(t, err)
 	a.wantLag(t, "v", 1, a.read(t, "k").Len-1)
 }

@@ -11,6 +11,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/internal/assert"
 )
@@ -67,9 +68,9 @@ func TestTheErrorsOfViewsAreNamed(t *testing.T) {
 			return rows.FindOne(ctx, bson.M{}).Decode(&struct{ N int32 }{})
 		},
 	} {
-		_, _, err := h.logs.CommitLogWith(t.Context(), "k", 0, []byte{}, entries(0, 1), "v", func(ctx context.Context, tx any) error {
+		_, _, err := h.logs.CommitLogWith(t.Context(), "k", 0, []byte{}, entries(0, 1), storetest.TxViews("v", func(ctx context.Context, tx any) error {
 			return view(ctx, tx.(mongodb.Tx).Collection("rows"))
-		})
+		}))
 		wantNamedWithoutValue(t, err, want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 	"github.com/goferry/goferry/internal/assert"
@@ -310,15 +312,17 @@ func TestCatchUpsShare(t *testing.T) {
 	}
 	each(func(k int) (err error) { logs[k], err = h.extend(ctx, fmt.Sprint(k), logs[k], 1); return err })
 	assert.Must(t, errors.Join(errs...))
-	e, reporter := h.logs.(durable.TxChooser).ForTx(new(mongodb.Batch)), h.logs.(durable.SharingReporter)
+	e, reporter := h.logs, h.logs.(durable.SharingReporter)
 	before := reporter.Sharing()
 	each(func(k int) error {
-		_, err := e.MoveMarkWith(ctx, fmt.Sprint(k), logs[k].Marks[0], backends.Move{Shown: 1}, func(ctx context.Context, b any) error {
+		view := storetest.TxView("v", func(ctx context.Context, b any) error {
 			if k == 7 {
 				return queue(ctx, b.(*mongodb.Batch), mongo.NewInsertOneModel().SetDocument(bson.M{"_id": bson.A{}}))
 			}
 			return queue(ctx, b.(*mongodb.Batch), insertRow())
 		})
+		view.TxType = reflect.TypeFor[*mongodb.Batch]()
+		_, err := e.MoveMarkWith(ctx, fmt.Sprint(k), logs[k].Marks[0], backends.Move{Shown: 1}, view)
 		return err
 	})
 	assert.ErrorIs(t, errs[7], backends.ErrInvalid)

@@ -67,7 +67,7 @@ func (d *DB) viewStep(write viewFunc) txFunc {
 		runs++
 		session := mongo.SessionFromContext(ctx)
 		number := transactionNumber(session)
-		err := write(hint.WithViewTimeout(ctx, d.viewTimeout), Tx{d.database})
+		err := write(ctx, Tx{d.database})
 
 		// The view can reach the session through its context, and may have committed or aborted the transaction.
 		if !session.TransactionRunning() || transactionNumber(session) != number {
@@ -104,31 +104,33 @@ func transactionNumber(session *mongo.Session) int64 {
 	return v.Int()
 }
 
-func (e engine) CommitLogWith(
-	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, view string, write viewFunc,
-) (backends.Fence, []backends.Mark, error) {
-	views := viewsOf(ctx, view, write)
-	for i := range views {
-		views[i].step = e.viewStep(views[i].write)
+// funcOf returns the function of view, which gets Config.ViewTimeout with its transaction.
+func (d *DB) funcOf(view backends.TxView) viewFunc {
+	return func(ctx context.Context, tx any) error {
+		return view.Write(ctx, backends.TxArgs{Tx: tx, Timeout: d.viewTimeout})
 	}
-	return e.commitWithViews(ctx, logCommit{key: key, fence: fence, state: state, added: added}, views)
+}
+
+// CommitLogWith implements [durable.TxEngine].
+func (e engine) CommitLogWith(
+	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry, views []backends.TxView,
+) (backends.Fence, []backends.Mark, error) {
+	c := logCommit{key: key, fence: fence, state: state, added: added}
+	if takesBatch(views[0]) {
+		return e.commitWithBatches(ctx, c, views)
+	}
+
+	steps := make([]commitView, len(views))
+	for i, view := range views {
+		steps[i] = commitView{name: view.Name, step: e.viewStep(e.funcOf(view))}
+	}
+	return e.commitWithViews(ctx, c, steps)
 }
 
 // commitView is a view that can run in the transaction of a commit.
 type commitView struct {
-	name  string
-	write viewFunc
-	step  txFunc // Runs write in the transaction. For a Batch it adds the writes that write has queued.
-}
-
-// viewsOf returns the view of CommitLogWith, followed by those that the hints of ctx add. The caller sets their steps.
-func viewsOf(ctx context.Context, view string, write viewFunc) (views []commitView) {
-	hints := hint.Of(ctx)
-	for i, name := range append([]string{view}, hints.Views...) {
-		writeView := func(ctx context.Context, tx any) error { return hints.Run(ctx, i, write, tx) }
-		views = append(views, commitView{name: name, write: writeView})
-	}
-	return views
+	name string
+	step txFunc // Runs the view's function in the transaction. For a Batch it adds the writes that the function has queued.
 }
 
 // commitWithViews runs c, and in the same transaction those of views that are up to date. The checkpoints of those
@@ -158,12 +160,26 @@ func (e engine) commitWithViews(ctx context.Context, c logCommit, views []commit
 	return e.commit(ctx, c)
 }
 
-func (e engine) MoveMarkWith(ctx context.Context, key string, read backends.Mark, move backends.Move, write viewFunc) (backends.Mark, error) {
-	return e.move(ctx, key, read, move, e.viewStep(write), false)
+// MoveMarkWith implements [durable.TxEngine].
+func (e engine) MoveMarkWith(
+	ctx context.Context, key string, read backends.Mark, move backends.Move, view backends.TxView,
+) (backends.Mark, error) {
+	if takesBatch(view) {
+		return e.moveWithBatch(ctx, key, read, move, e.funcOf(view))
+	}
+	return e.move(ctx, key, read, move, e.viewStep(e.funcOf(view)), false)
 }
 
-// RepairView runs write while the checkpoint of view is locked.
-func (e engine) RepairView(ctx context.Context, key, view string, write viewFunc) error {
+// RepairView implements [durable.ViewRepairer].
+func (e engine) RepairView(ctx context.Context, key string, view backends.TxView) error {
+	if takesBatch(view) {
+		return e.repairWithBatch(ctx, key, view.Name, e.funcOf(view))
+	}
+	return e.repairView(ctx, key, view.Name, e.funcOf(view))
+}
+
+// repairView runs write while the checkpoint of view is locked.
+func (e engine) repairView(ctx context.Context, key, view string, write viewFunc) error {
 	step := e.viewStep(write)
 	at := e.partition(key).head().child(view)
 

@@ -89,7 +89,7 @@ func TestTooLarge(t *testing.T) {
 		"an entry":              func() error { _, _, err := e.CommitLog(t.Context(), "k", 0, nil, entry(large)); return err },
 		"a state and an entry":  func() error { _, _, err := e.CommitLog(t.Context(), "k", 0, half, entry(half)); return err },
 		"an entry that is shown": func() error {
-			_, _, err := e.CommitLogWith(t.Context(), "k", 0, nil, entry(large), "v", nil)
+			_, _, err := e.CommitLogWith(t.Context(), "k", 0, nil, entry(large), storetest.TxViews("v", nil))
 			return err
 		},
 		"an entry that is copied": func() error {

@@ -290,10 +290,10 @@ func TestViewRestartsItsTransaction(t *testing.T) {
 	t.Parallel()
 	s := onFourConnections(t, 0)
 	for _, sql := range []string{"ROLLBACK; BEGIN", "ROLLBACK AND CHAIN", "COMMIT AND CHAIN"} {
-		_, err := s.CommitWith(t.Context(), sql, emptyLog, appended(emptyLog), "kit", func(ctx context.Context, tx any) error {
+		_, err := s.CommitWith(t.Context(), sql, emptyLog, appended(emptyLog), storetest.TxViews("kit", func(ctx context.Context, tx any) error {
 			assert.Value(tx.(postgres.Tx).Exec(ctx, sql))
 			return s.show(ctx, tx.(postgres.Tx), sql, entries{{}})
-		})
+		}))
 		if !errors.Is(err, backends.ErrUnknown) {
 			t.Errorf("%s: got %v, want an unknown outcome", sql, err)
 		}

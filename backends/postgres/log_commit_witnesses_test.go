@@ -3,12 +3,14 @@ package postgres_test
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
@@ -39,12 +41,14 @@ func checksWitnesses(t *testing.T, pool *pgxpool.Pool) {
 	}
 	own, lost := senderIn(db), senderIn(open(t, pool, newSchema(t)))
 
-	for name, views := range map[string]durable.TxEngine{"plain": nil, "tx": e, "batch": e.ForTx((*postgres.Batch)(nil))} {
+	for name, txType := range map[string]reflect.Type{"plain": nil, "tx": reflect.TypeFor[postgres.Tx](), "batch": reflect.TypeFor[*postgres.Batch]()} {
 		commit := func(ctx context.Context, fence backends.Fence, added []durable.StoredEntry) (err error) {
-			if views == nil {
+			if txType == nil {
 				_, _, err = e.CommitLog(ctx, name, fence, body, added)
 			} else {
-				_, _, err = views.CommitLogWith(ctx, name, fence, body, added, "v", writeNothing)
+				views := storetest.TxViews("v", writeNothing)
+				views[0].TxType = txType
+				_, _, err = e.CommitLogWith(ctx, name, fence, body, added, views)
 			}
 			return err
 		}

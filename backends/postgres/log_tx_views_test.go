@@ -127,11 +127,11 @@ func TestViewReadsItsStore(t *testing.T) {
 // childFreeze stops itself inside a commit. Its arguments are the connection string and the schema.
 func childFreeze(ctx context.Context, args []string) error {
 	db := assert.Value(postgres.Open(ctx, assert.Value(pgxpool.New(ctx, args[0])), postgres.Config{Schema: args[1], IdleTxTimeout: 2 * time.Second}))
-	_, err := newLogs(db).CommitWith(ctx, "k", emptyLog, appended(emptyLog), "kit", func(context.Context, any) error {
+	_, err := newLogs(db).CommitWith(ctx, "k", emptyLog, appended(emptyLog), storetest.TxViews("kit", func(context.Context, any) error {
 		fmt.Println("freezing")
 		defer time.Sleep(storetest.Patience) // The signal may arrive later.
 		return syscall.Kill(os.Getpid(), syscall.SIGSTOP)
-	})
+	}))
 	return err
 }
 
@@ -174,14 +174,14 @@ func TestRetryAndCommitLockInOneOrder(t *testing.T) {
 	log := s.backlog(t, "k", 1)
 	mark := assert.Value(s.Move(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1, Left: []backends.Left{{Pos: 0}}}))
 	done := make(chan error, 1)
-	_, err := s.MoveWith(t.Context(), "k", mark, backends.Move{Shown: 1, Done: []int64{0}}, func(context.Context, any) error {
+	_, err := s.MoveWith(t.Context(), "k", mark, backends.Move{Shown: 1, Done: []int64{0}}, storetest.TxView("kit", func(context.Context, any) error {
 		go func() {
-			_, err := s.CommitWith(t.Context(), "k", log, appended(log), "kit", writeNothing)
+			_, err := s.CommitWith(t.Context(), "k", log, appended(log), storetest.TxViews("kit", writeNothing))
 			done <- err
 		}()
 		awaitLockWait(t, admin, config)
 		return nil
-	})
+	}))
 	assert.Must(t, err)
 	assert.Must(t, <-done)
 }
@@ -191,13 +191,13 @@ func TestCommitsPassACatchUp(t *testing.T) {
 	t.Parallel()
 	s := onFourConnections(t, 0)
 	log := s.backlog(t, "k", 1)
-	_, err := s.MoveWith(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1}, func(ctx context.Context, _ any) error {
-		if _, err := s.CommitWith(ctx, "k", emptyLog, appended(emptyLog), "kit", writeNothing); !errors.Is(err, backends.ErrConflict) {
+	_, err := s.MoveWith(t.Context(), "k", log.Marks[0], backends.Move{Shown: 1}, storetest.TxView("kit", func(ctx context.Context, _ any) error {
+		if _, err := s.CommitWith(ctx, "k", emptyLog, appended(emptyLog), storetest.TxViews("kit", writeNothing)); !errors.Is(err, backends.ErrConflict) {
 			t.Errorf("stale commit: got %v, want a conflict", err)
 		}
-		_, err := s.CommitWith(ctx, "k", log, appended(log), "kit", writeNothing)
+		_, err := s.CommitWith(ctx, "k", log, appended(log), storetest.TxViews("kit", writeNothing))
 		return err
-	})
+	}))
 	assert.Must(t, err)
 }
 

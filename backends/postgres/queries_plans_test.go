@@ -17,6 +17,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
@@ -307,7 +308,7 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	_, _, pairErr := e.CommitLog(witnessing(ctx, hint.NewWitness(uint64(hot().Fence))), "hot", hot().Fence, body, pair)
 	assert.Must(t, pairErr)
 	log := assert.Value(e.ReadLog(ctx, "hot", []string{key + "a"}))
-	mark := assert.Value(e.MoveMarkWith(ctx, "hot", log.Marks[0], backends.Move{Shown: log.Len}, writeNothing))
+	mark := assert.Value(e.MoveMarkWith(ctx, "hot", log.Marks[0], backends.Move{Shown: log.Len}, storetest.TxView("v", writeNothing)))
 	mark = assert.Value(e.MoveMark(ctx, "hot", mark, backends.Move{Shown: log.Len, Left: []backends.Left{{Pos: log.Len - 1}}}))
 	_, _, err := e.TrimLog(ctx, "hot", log.First+1)
 	assert.Must(t, err)
@@ -339,7 +340,7 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	long := durable.StoredLog{First: hint.ShortLog + 1, State: body}
 	assert.Must(t, e.DeleteLog(ctx, key, assert.Value(e.RestoreLog(ctx, key, 0, long))))
 	assert.Must(t, errors.Join(db.FindLocked(ctx, "hot")...))
-	assert.Must(t, e.RepairView(ctx, "hot", "v", writeNothing))
+	assert.Must(t, e.RepairView(ctx, "hot", storetest.TxView("v", writeNothing)))
 	assert.Must(t, e.RegisterKey(ctx, "hot", "new"))
 	assert.Value(e.Registering(ctx, "new"))
 	assert.Must(t, e.Register(ctx, "new"))

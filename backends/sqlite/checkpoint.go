@@ -51,15 +51,13 @@ func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, mo
 
 // MoveMarkWith implements durable.TxEngine.
 func (e engine) MoveMarkWith(
-	ctx context.Context, key string, read backends.Mark, move backends.Move,
-	write func(ctx context.Context, tx any) error,
+	ctx context.Context, key string, read backends.Mark, move backends.Move, view backends.TxView,
 ) (backends.Mark, error) {
 	if hint.RetryRequested(read.Stall) {
 		e.stuck.backoffs.requestRetry(e.viewKey(key, read.View))
 	}
 
-	view := e.guard(ctx, key, read.View, write)
-	return e.moveMark(ctx, key, read, move, view)
+	return e.moveMark(ctx, key, read, move, e.guard(ctx, key, view))
 }
 
 // moveMark applies move to the stored checkpoint if its fence is still read.Fence, and then calls view.run in the same

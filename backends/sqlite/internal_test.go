@@ -20,6 +20,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/durable/group"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/failure"
 )
 
@@ -538,7 +539,7 @@ func TestFailureInATransaction(t *testing.T) {
 		"not a number":          {exec("INSERT INTO own VALUES ('x', 'b')"), backends.ErrInvalid},
 		"too large":             {exec("INSERT INTO own VALUES (2, ?)", strings.Repeat("x", 20_000)), backends.ErrTooLarge},
 	} {
-		_, _, err := e.CommitLogWith(ctx, "l", 0, []byte("1"), []durable.StoredEntry{{ID: "1", Body: []byte("1")}}, "v", func(_ context.Context, given any) error {
+		_, _, err := e.CommitLogWith(ctx, "l", 0, []byte("1"), []durable.StoredEntry{{ID: "1", Body: []byte("1")}}, storetest.TxViews("v", func(_ context.Context, given any) error {
 			tx := given.(*Tx)
 			failed := tt.fail(tx)
 			if failed == nil {
@@ -551,7 +552,7 @@ func TestFailureInATransaction(t *testing.T) {
 				t.Errorf("%s: got %v from the next query, want %v again", name, err, failed)
 			}
 			return nil
-		})
+		}))
 		if !errors.Is(err, backends.ErrRefused) || tt.want != nil && !errors.Is(err, tt.want) || failure.IsPermanent(err) != (tt.want != nil) {
 			t.Errorf("%s: got %v, want a refusal because of %v", name, err, tt.want)
 		}

@@ -14,9 +14,6 @@ import (
 
 var errViewTooSlow = fmt.Errorf("the view has exceeded its time (see Config.ViewTimeout): %w", context.DeadlineExceeded)
 
-// viewFunc is the function of a transactional view. Its argument tx is a *[Tx].
-type viewFunc = func(ctx context.Context, tx any) error
-
 // stuckViews bounds the time for which hanging views hold the only writing connection. It limits the length of each
 // attempt (one run of a view for a key), and the field backoffs decides when the next may begin.
 type stuckViews struct {
@@ -70,16 +67,15 @@ func (e engine) viewKey(key, view string) share.Key {
 	return share.Key{Kind: e.kind, View: view, Key: key}
 }
 
-// guard wraps a view's function, the parameter write, in the time limits and backoffs that apply to key.
-func (e engine) guard(ctx context.Context, key, view string, write viewFunc) guardedView {
-	id := e.viewKey(key, view)
+// guard wraps the function of view in the time limits and backoffs that apply to key.
+func (e engine) guard(ctx context.Context, key string, view backends.TxView) guardedView {
+	id := e.viewKey(key, view.Name)
 	run := func(t *tx) error {
-		viewCtx := hint.WithViewTimeout(ctx, e.stuck.timeout)
-		return e.stuck.run(viewCtx, id, func(ctx context.Context) error { return t.runView(ctx, write) })
+		return e.stuck.run(ctx, id, func(ctx context.Context) error { return t.runView(ctx, view, e.stuck.timeout) })
 	}
 
 	_, backoffErr := e.stuck.admit(id)
-	return guardedView{name: view, run: run, isolated: e.stuck.suspects.Suspects(id), backoffErr: backoffErr}
+	return guardedView{name: view.Name, run: run, isolated: e.stuck.suspects.Suspects(id), backoffErr: backoffErr}
 }
 
 // run calls view with a time limit, and records the outcome: a failure adds key to s.suspects, and a success removes

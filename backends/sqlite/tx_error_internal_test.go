@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/internal/assert"
 )
 
@@ -40,7 +41,7 @@ func TestTheErrorOfAViewQuotesNoValue(t *testing.T) {
 			return original
 		}
 
-		_, _, err := e.CommitLogWith(t.Context(), "k", 0, []byte("1"), []durable.StoredEntry{{ID: "1", Body: []byte("1")}}, "v", view)
+		_, _, err := e.CommitLogWith(t.Context(), "k", 0, []byte("1"), []durable.StoredEntry{{ID: "1", Body: []byte("1")}}, storetest.TxViews("v", view))
 		assert.ErrorIs(t, err, original)
 		if text := fmt.Sprint(err); !strings.HasSuffix(text, want) || strings.Contains(text, "secret") {
 			t.Errorf("got %v, want it to end with %q, and no value", err, want)

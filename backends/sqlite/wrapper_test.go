@@ -27,16 +27,6 @@ func (w wrapper) Unwrap() any { return w.Kind }
 // txOnly has transactions, and hides every other optional interface.
 type txOnly struct{ durable.TxEngine }
 
-// chooser hands every view to the engine inside.
-type chooser struct{ txOnly }
-
-func (c chooser) ForTx(any) durable.TxEngine { return c.TxEngine }
-
-// hidesChooser would give every view the default transaction type of the engine inside.
-type hidesChooser struct{ txOnly }
-
-func (h hidesChooser) Unwrap() any { return chooser(h) }
-
 // openWrapped opens a service with a view of type Tx on a wrapped engine, and returns what Open logged.
 func openWrapped[Tx any](t *testing.T, wrap func(durable.Kind) durable.Kind) (_ *goferry.Service[int, int, int], logged string, _ error) {
 	db, d, log := open(t, newFile(t), sqlite.Config{}), counter, &strings.Builder{}
@@ -53,7 +43,7 @@ func TestWrappersKeepCapabilities(t *testing.T) {
 	t.Parallel()
 	wrap := func(k durable.Kind) durable.Kind { return wrapper{durable.LogsOnly(wrapper{k})} }
 	kind := open(t, newFile(t), sqlite.Config{}).Kind("k")
-	if got, want := enginetest.Lacks(wrap(kind)), []string{"TxChooser", "CongestionReporter", "LagPoller", "Clock"}; !slices.Equal(got, want) {
+	if got, want := enginetest.Lacks(wrap(kind)), []string{"CongestionReporter", "LagPoller", "Clock"}; !slices.Equal(got, want) {
 		t.Errorf("a wrapper lacks %v, want %v", got, want)
 	}
 	want := []string{"TxEngine", "KeyRegistrar", "MarkReader", "TurnEngine", "StopReporter", "Scrubber", "CongestionReporter", "SharingReporter", "LagPoller", "RowFinder", "Copier", "LogCopier", "Expirer"}
@@ -77,9 +67,5 @@ func TestOpenReportsUncheckedTransactions(t *testing.T) {
 	opaque := func(k durable.Kind) durable.Kind { return durable.LogsOnly(txOnly{k.(durable.TxEngine)}) }
 	if _, logged, err := openWrapped[*sql.Tx](t, opaque); err != nil || !strings.Contains(logged, "cannot check the view's transaction type") {
 		t.Errorf("without CheckTx: got %v and the log %q, want a warning", err, logged)
-	}
-	hiding := func(k durable.Kind) durable.Kind { return durable.LogsOnly(hidesChooser{txOnly{k.(durable.TxEngine)}}) }
-	if _, _, err := openWrapped[*sqlite.Tx](t, hiding); err == nil || !strings.Contains(err.Error(), "needs a ForTx method") {
-		t.Errorf("without ForTx: got %v, want an error that asks for it", err)
 	}
 }

@@ -123,20 +123,10 @@ func (s Storage) anyLog(ctx context.Context) (envelope.Log, error) {
 // checkTx returns an error if the database is known to have no transactions of type t. Without an error, checked is
 // false if the database has transactions but cannot say of which types.
 func (s Storage) checkTx(t reflect.Type) (checked bool, err error) {
-	engine, hasTx := durable.As[durable.TxEngine](s.Engine)
-
-	// A TxChooser offers several types of transaction. A wrapper around one that runs transactions itself must be a
-	// TxChooser too, so that the view's choice of a type reaches the wrapped engine.
-	_, isChooser := engine.(durable.TxChooser)
-	_, hasChooser := durable.As[durable.TxChooser](engine)
-	if hasChooser && !isChooser {
-		return false, fmt.Errorf("%T is a durable.TxEngine around a durable.TxChooser, so it needs a ForTx method", engine)
-	}
-
 	if checker, ok := durable.As[durable.TxChecker](s.Engine); ok {
 		return true, checker.CheckTx(t)
 	}
-	if !hasTx {
+	if _, hasTx := durable.As[durable.TxEngine](s.Engine); !hasTx {
 		return false, errors.New("the database has no transactions for a TxView (a wrapper must be a durable.Wrapper to keep them)")
 	}
 	return false, nil

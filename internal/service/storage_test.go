@@ -3,6 +3,7 @@ package service_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -190,24 +191,27 @@ type transactional struct{ engine }
 
 func (e transactional) CommitLogWith(
 	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry,
-	view string, write func(context.Context, any) error,
+	views []backends.TxView,
 ) (backends.Fence, []backends.Mark, error) {
-	mark, _ := e.db.log(key).Mark(view)
-	if mark.Behind {
-		return e.CommitLog(ctx, key, fence, state, added)
-	}
-	if err := write(ctx, transaction("commit")); err != nil {
-		return 0, nil, &backends.Error{Class: backends.ErrRefused, Err: err}
+	var written []string
+	for _, view := range views {
+		if mark, _ := e.db.log(key).Mark(view.Name); mark.Behind {
+			continue
+		}
+		if err := view.Write(ctx, backends.TxArgs{Tx: transaction("commit")}); err != nil {
+			return 0, nil, &backends.Error{Class: backends.ErrRefused, Err: err}
+		}
+		written = append(written, view.Name)
 	}
 
-	// The hint makes the memory engine advance the checkpoint with the commit.
-	return e.CommitLog(hint.With(ctx, hint.Commit{Idle: []string{view}}), key, fence, state, added)
+	// The hint makes the memory engine advance the checkpoints with the commit.
+	return e.CommitLog(hint.With(ctx, hint.Commit{Idle: written}), key, fence, state, added)
 }
 
 func (e transactional) MoveMarkWith(
-	ctx context.Context, key string, read backends.Mark, move backends.Move, write func(context.Context, any) error,
+	ctx context.Context, key string, read backends.Mark, move backends.Move, view backends.TxView,
 ) (backends.Mark, error) {
-	if err := write(ctx, transaction("move")); err != nil {
+	if err := view.Write(ctx, backends.TxArgs{Tx: transaction("move")}); err != nil {
 		return read, &backends.Error{Class: backends.ErrRefused, Err: err}
 	}
 	return e.MoveMark(ctx, key, read, move)
@@ -223,15 +227,21 @@ func (checking) CheckTx(t reflect.Type) error {
 	return nil
 }
 
-// choosing is a [transactional] engine with several transaction types.
-type choosing struct{ transactional }
+// mismatched wraps a [transactional] engine, and has a method of durable.TxEngine with another signature.
+type mismatched struct{ transactional }
 
-func (c choosing) ForTx(any) durable.TxEngine { return c }
+func (m mismatched) Unwrap() any { return m.transactional }
 
-// aroundChooser runs transactions itself, and wraps a [choosing] engine.
-type aroundChooser struct{ transactional }
+func (mismatched) MoveMarkWith() {}
 
-func (a aroundChooser) Unwrap() any { return choosing(a) }
+func TestOpenDoesNotBypassAWrapperWithAMismatchedMethod(t *testing.T) {
+	run(t, func(db *database) {
+		db.wrap = func(e engine) durable.Kind { return mismatched{transactional{e}} }
+
+		cause := assert.Recovered(func() { db.tryOpen() })
+		assert.Contains(db, fmt.Sprint(cause), "mismatched has CommitLogWith or MoveMarkWith, but is not a durable.TxEngine")
+	})
+}
 
 // txView returns a transactional view that calls write, and says that it takes the type tx.
 func txView(tx reflect.Type, write func(transaction) error) service.View {
@@ -253,12 +263,10 @@ func TestOpenChecksTheTransactionTypeOfAView(t *testing.T) {
 		wantErr  string
 		warnings int
 	}{
-		"the right type":   {func(e engine) durable.Kind { return checking{transactional{e}} }, right, "", 0},
-		"the wrong type":   {func(e engine) durable.Kind { return checking{transactional{e}} }, wrong, `view "table": broken`, 0},
-		"no check":         {func(e engine) durable.Kind { return transactional{e} }, right, "", 1},
-		"a chooser":        {func(e engine) durable.Kind { return choosing{transactional{e}} }, right, "", 1},
-		"a hidden chooser": {func(e engine) durable.Kind { return aroundChooser{transactional{e}} }, right, "needs a ForTx", 0},
-		"no transactions":  {func(e engine) durable.Kind { return e }, right, "has no transactions", 0},
+		"the right type":  {func(e engine) durable.Kind { return checking{transactional{e}} }, right, "", 0},
+		"the wrong type":  {func(e engine) durable.Kind { return checking{transactional{e}} }, wrong, `view "table": broken`, 0},
+		"no check":        {func(e engine) durable.Kind { return transactional{e} }, right, "", 1},
+		"no transactions": {func(e engine) durable.Kind { return e }, right, "has no transactions", 0},
 	} {
 		runCase(t, name, func(db *database) {
 			db.wrap = test.wrap

@@ -152,9 +152,9 @@ type Tables[Tx any] struct {
 	_ struct{}
 }
 
-// InTx checks that a [durable.TxEngine] writes each row of a transactional view exactly once, and
-// that a failing view does not fail commits. Nothing else may use the database meanwhile. For an
-// example, see backends/sqlite/tx_test.go.
+// InTx checks that a [durable.TxEngine] writes each row of a transactional view exactly once, that
+// several views share the transaction of a commit, and that a failing view does not fail commits.
+// Nothing else may use the database meanwhile. For an example, see backends/sqlite/tx_test.go.
 func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
 	t.Helper()
 	for field, missing := range map[string]bool{

@@ -13,7 +13,6 @@ var optionals = []struct {
 }{
 	{"TxEngine", is[durable.LogEngine], has[durable.TxEngine]},
 	{"TxChecker", has[durable.TxEngine], has[durable.TxChecker]},
-	{"TxChooser", has[durable.TxEngine], has[durable.TxChooser]},
 	{"ViewRepairer", has[durable.TxEngine], has[durable.ViewRepairer]},
 	{"KeyRegistrar", is[durable.LogEngine], has[durable.KeyRegistrar]},
 	{"MarkReader", is[durable.LogEngine], has[durable.MarkReader]},

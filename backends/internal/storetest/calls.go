@@ -15,7 +15,7 @@ type Whole interface {
 	durable.Copier
 	durable.LogCopier
 	durable.KeyRegistrar
-	RepairView(ctx context.Context, key, view string, write func(ctx context.Context, tx any) error) error
+	durable.ViewRepairer
 }
 
 // Args are what a [Call] may be given: a key, an identity or another text, and the name of a view.
@@ -100,7 +100,7 @@ var Calls = []Call{
 		return err
 	}},
 	{"CommitLogWith", "key text view", true, func(e Whole, a Args) error {
-		_, _, err := e.CommitLogWith(a, a.Key, 1, []byte{}, []durable.StoredEntry{{ID: a.Text, Body: []byte{}}}, a.View, nil)
+		_, _, err := e.CommitLogWith(a, a.Key, 1, []byte{}, []durable.StoredEntry{{ID: a.Text, Body: []byte{}}}, TxViews(a.View, nil))
 		return err
 	}},
 	{"RestoreLog", "key text", true, func(e Whole, a Args) error {
@@ -124,7 +124,7 @@ var Calls = []Call{
 		return err
 	}},
 	{"MoveMarkWith", "key view", true, func(e Whole, a Args) error {
-		_, err := e.MoveMarkWith(a, a.Key, backends.Mark{View: a.View, Fence: 1}, backends.Move{Shown: 1}, nil)
+		_, err := e.MoveMarkWith(a, a.Key, backends.Mark{View: a.View, Fence: 1}, backends.Move{Shown: 1}, TxView(a.View, nil))
 		return err
 	}},
 	{"Left", "key view", false, func(e Whole, a Args) error {

@@ -53,11 +53,11 @@ func Costs(t *testing.T, e Whole, stats func() Cost, want map[string]Cost) {
 			return err
 		}},
 		{"commit and show", func() error {
-			_, _, err := e.CommitLogWith(ctx, "l", log.Fence, []byte{}, next(), "v", show)
+			_, _, err := e.CommitLogWith(ctx, "l", log.Fence, []byte{}, next(), TxViews("v", show))
 			return err
 		}},
 		{"move and show", func() error {
-			_, err := e.MoveMarkWith(ctx, "l", log.Marks[0], backends.Move{Shown: log.Len}, show)
+			_, err := e.MoveMarkWith(ctx, "l", log.Marks[0], backends.Move{Shown: log.Len}, TxView("v", show))
 			return err
 		}},
 		{"trim", func() error { _, _, err := e.TrimLog(ctx, "l", 2); return err }},

@@ -112,7 +112,7 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 			return err
 		}},
 		{"MoveMarkWith", func() error {
-			_, err := e.MoveMarkWith(ctx, "l", log.Marks[0], backends.Move{Shown: end + 1}, write)
+			_, err := e.MoveMarkWith(ctx, "l", log.Marks[0], backends.Move{Shown: end + 1}, TxView("v", write))
 			return err
 		}},
 		{"ListBehind", func() error { _, _, err := e.ListBehind(ctx, "v", false, ""); return err }},
@@ -121,11 +121,11 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 		{"LagOf", func() error { _, err := e.LagOf(ctx, "v"); return err }},
 		{"Progress", func() error { _, _, err := e.Progress(ctx, "v"); return err }},
 		{"CommitLogWith", func() error {
-			_, _, err := e.CommitLogWith(hint.With(ctx, hint.Commit{Unread: true}), "l", log.Fence, []byte("1"), entryAt(end+1), "v", write)
+			_, _, err := e.CommitLogWith(hint.With(ctx, hint.Commit{Unread: true}), "l", log.Fence, []byte("1"), entryAt(end+1), TxViews("v", write))
 			return err
 		}},
 		{"CommitLogWith of a new log", func() error {
-			_, _, err := e.CommitLogWith(ctx, "n", 0, []byte("1"), entryAt(0), "v", write)
+			_, _, err := e.CommitLogWith(ctx, "n", 0, []byte("1"), entryAt(0), TxViews("v", write))
 			return err
 		}},
 		{"CommitLog of two entries, past a checkpoint", func() error {
@@ -134,7 +134,7 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 		}},
 		{"RegisterKey", func() error { return e.RegisterKey(ctx, "l", "v") }},
 		{"Registering", func() error { _, err := e.Registering(ctx, "v"); return err }},
-		{"RepairView", func() error { return e.RepairView(ctx, "l", "v", write) }},
+		{"RepairView", func() error { return e.RepairView(ctx, "l", TxView("v", write)) }},
 		{"TrimLog", func() error { _, _, err := e.TrimLog(ctx, "l", 5); return err }},
 		{"ExpireLog", func() error {
 			_, err := e.(durable.Expirer).ExpireLog(ctx, "l", []durable.StoredEntry{{Pos: 5, ID: "5"}, {Pos: 6, ID: "6", Body: []byte("1")}})

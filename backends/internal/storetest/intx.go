@@ -66,8 +66,8 @@ func accept(string) error { return nil }
 
 type provided = projected.Provided[*backends.Error, string, Entry, string, int]
 
-// InTx checks laws ExactlyOnceInTx and RecordedSkips. It has views that are written in the transactions
-// of a store, in a table that would show every row that is written twice.
+// InTx checks laws ExactlyOnceInTx, JointCheckpoints and RecordedSkips. It has views that are written in
+// the transactions of a store, in a table that would show every row that is written twice.
 func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
 	view := projected.InTx("rows", (*till[Tx]).show).Skipping()
 	write := projected.OnLogs(Entry.Ident,
@@ -76,6 +76,8 @@ func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
 		schedule.Exponential(time.Millisecond).Capped(20*time.Millisecond).Jittered(), view)
 	for name, check := range map[string]func(t *testing.T, s *till[Tx], write provided){
 		"one transaction":       oneTransaction[Tx],
+		"joined":                joinedViews[Tx],
+		"only current views":    onlyCurrentViews[Tx],
 		"refused for now":       refusedForNow[Tx],
 		"refused for good":      refusedForGood[Tx],
 		"slow view":             slowTx[Tx],

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -18,24 +20,17 @@ import (
 
 // Hints checks laws GuessesAreChecked and JointCheckpoints, on an engine that follows the hints of a commit.
 func Hints[Tx any](t *testing.T, tables Tables[Tx]) {
-	for name, check := range map[string]func(*testing.T, *till[Tx]){"joined": joinedViews[Tx], "unread": unreadCommits[Tx]} {
-		t.Run(name, func(t *testing.T) {
-			s := &till[Tx]{LogStore: durable.NewLog[string, int, string, Entry](tables.Kind(name)), tables: tables}
-			s.refusing(accept)
-			check(t, s)
-		})
-	}
+	t.Run("unread", func(t *testing.T) {
+		unreadCommits(t, &till[Tx]{LogStore: durable.NewLog[string, int, string, Entry](tables.Kind("unread")), tables: tables})
+	})
 }
 
 // joinedViews has three views in the transactions of commits. The rows of view v for key k are stored under "k/v".
-func joinedViews[Tx any](t *testing.T, s *till[Tx]) {
+func joinedViews[Tx any](t *testing.T, s *till[Tx], _ provided) {
 	var down sync.Map
 	named := func(name string) projected.LogView[*till[Tx], string, string, backends.Log[int, string, Entry]] {
 		mustRegister(t, s, name)
 		return projected.InTx(name, func(s *till[Tx], ctx context.Context, tx Tx, key string, rows []backends.At[string, Entry]) error {
-			if len(hint.Of(ctx).Views) > 0 {
-				t.Errorf("the view %s could pass the hints of its commit on to another", name)
-			}
 			err := s.show(ctx, tx, key+"/"+name, rows)
 			if _, fails := down.Load(key + "/" + name); fails {
 				return errors.New("down")
@@ -81,6 +76,46 @@ func joinedViews[Tx any](t *testing.T, s *till[Tx]) {
 		})
 	}
 	all.Wait()
+}
+
+// onlyCurrentViews passes views to a commit that projected.InTx leaves out if it knows better: one has a backlog, and one
+// is not registered. Only the others write their rows, in order, and advance. Each row is the name of its view.
+func onlyCurrentViews[Tx any](t *testing.T, s *till[Tx], _ provided) {
+	const key = "current"
+	ctx := t.Context()
+	for _, name := range []string{"z", "late", "a"} {
+		mustRegister(t, s, name)
+	}
+
+	var views []backends.TxView
+	for _, name := range []string{"z", "late", "unknown", "a"} {
+		write := func(ctx context.Context, args backends.TxArgs) error {
+			return s.tables.Insert(args.Tx.(Tx), ctx, key, name)
+		}
+		views = append(views, backends.TxView{Name: name, TxType: reflect.TypeFor[Tx](), Write: write})
+	}
+
+	mustPost(t, s, key, LedgerLog{}, 0)
+	for _, name := range []string{"z", "a"} {
+		mark, _ := mustRead(t, s, key).Mark(name)
+		assert.Must(t, assert.Err(s.Move(ctx, key, mark, backends.Move{Shown: 1})))
+	}
+
+	read, err := s.ReadFor(ctx, key, []string{"next"})
+	assert.Must(t, err)
+	returned, err := s.CommitWith(ctx, key, read, read.Append("next", Entry{ID: "next"}, 0), views)
+	assert.Must(t, err)
+
+	if got, want := s.tables.Rows(t, key), []string{"z", "a"}; !slices.Equal(got, want) {
+		t.Errorf("CommitLogWith must write the views that are up to date, in order: got the rows of %v, want %v", got, want)
+	}
+	for name, shown := range map[string]int64{"z": 2, "late": 0, "unknown": 0, "a": 2} {
+		got, _ := returned.Mark(name)
+		stored, _ := mustRead(t, s, key).Mark(name)
+		if got.Shown != shown || stored.Shown != shown {
+			t.Errorf("the view %s: CommitLogWith returned the offset %d and stored %d, want %d", name, got.Shown, stored.Shown, shown)
+		}
+	}
 }
 
 // unreadCommits checks that idle views advance only from the end of the log, and that an unread commit of a

@@ -13,6 +13,19 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
+// TxView returns a view for a direct call of a store or an engine. It takes the engine's default type of transaction.
+func TxView(name string, write func(ctx context.Context, tx any) error) backends.TxView {
+	return backends.TxView{
+		Name:  name,
+		Write: func(ctx context.Context, args backends.TxArgs) error { return write(ctx, args.Tx) },
+	}
+}
+
+// TxViews returns the views of a commit that has only one: see [TxView].
+func TxViews(name string, write func(ctx context.Context, tx any) error) []backends.TxView {
+	return []backends.TxView{TxView(name, write)}
+}
+
 // checkedTx returns a view that inserts its rows, and then fails if check does.
 func checkedTx[Tx any](check func(ledgerRows) error) projected.LogView[*till[Tx], string, string, LedgerLog] {
 	return projected.InTx("rows", func(s *till[Tx], ctx context.Context, tx Tx, key string, rows ledgerRows) error {
