@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/failure"
 )
 
@@ -32,10 +33,10 @@ type careless func(context.Context, *Tx)
 
 // write commits the key "own" together with the view.
 func (view careless) write(t *tx) error {
-	return errors.Join(put("own", "1")(t), t.runView(context.Background(), func(ctx context.Context, tx any) error {
+	return errors.Join(put("own", "1")(t), t.runView(context.Background(), storetest.TxView("v", func(ctx context.Context, tx any) error {
 		view(ctx, tx.(*Tx))
 		return nil
-	}))
+	}), 0))
 }
 
 func executing(query string, args ...any) careless {
@@ -116,11 +117,11 @@ func TestViewLeavesNothingOpen(t *testing.T) {
 	var kept *Tx
 	alone := func(query string) write {
 		return func(t *tx) error {
-			return t.runView(context.Background(), func(ctx context.Context, tx any) error {
+			return t.runView(context.Background(), storetest.TxView("v", func(ctx context.Context, tx any) error {
 				kept = tx.(*Tx)
 				_, err := kept.Exec(ctx, query)
 				return err
-			})
+			}), 0)
 		}
 	}
 	errs := db.commit(t.Context(), []write{alone("SavePoint mine"), put("between", "1"), alone("ROLLBACK TO mine"), alone("SELECT 1")})
