@@ -3,7 +3,6 @@ package service_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -238,8 +237,8 @@ func TestOpenDoesNotBypassAWrapperWithAMismatchedMethod(t *testing.T) {
 	run(t, func(db *database) {
 		db.wrap = func(e engine) durable.Kind { return mismatched{transactional{e}} }
 
-		cause := assert.Recovered(func() { db.tryOpen() })
-		assert.Contains(db, fmt.Sprint(cause), "mismatched has CommitLogWith or MoveMarkWith, but is not a durable.TxEngine")
+		_, err := db.tryOpen()
+		assert.ErrorContains(db, err, "mismatched has CommitLogWith or MoveMarkWith, but is not a durable.TxEngine")
 	})
 }
 
