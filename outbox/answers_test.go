@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/outboxtest"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 )
@@ -87,7 +87,7 @@ type replicated struct {
 }
 
 func (r *replicated) Get(ctx context.Context, key string) ([]byte, string, error) {
-	hint.ConfirmLater(ctx, func(context.Context) error {
+	callctx.ConfirmLater(ctx, func(context.Context) error {
 		r.waits++
 		return r.standbyErr
 	})

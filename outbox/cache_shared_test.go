@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -21,13 +20,7 @@ type guessCountingEngine struct {
 	right, wrong int
 }
 
-func (*guessCountingEngine) HasRounds() bool { return true }
-
-func (*guessCountingEngine) JoinRound(
-	context.Context, string, []string, bool, time.Duration,
-) hint.Place[backends.Fence, durable.StoredRecord, durable.StoredRow] {
-	return nil
-}
+func (*guessCountingEngine) Traits() bundled.Traits { return bundled.Traits{HasRounds: true} }
 
 func (e *guessCountingEngine) CommitUnread(
 	ctx context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,

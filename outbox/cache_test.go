@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -17,6 +18,7 @@ var cached = outbox.Config{WriteThrough: true, CacheBytes: 1 << 20}
 // checkingEngine is a hintedEngine on which a batch can skip its read. It also lists its reads.
 type checkingEngine struct {
 	hintedEngine
+	outboxtest.NoRounds
 	unreadErr error // The result of CommitUnread.
 }
 

@@ -7,11 +7,13 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/outboxtest"
 )
 
 // storingEngine keeps records and rows in memory, as bytes. It has only the methods that the tests of a Store need.
 type storingEngine struct {
 	durable.Engine
+	outboxtest.NoRounds
 
 	mu      sync.Mutex
 	records map[string]durable.StoredRecord // guarded by mu

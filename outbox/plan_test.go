@@ -5,11 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/outboxtest"
-	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -19,11 +18,11 @@ type joinListingEngine struct {
 	smallPool bool
 }
 
-func (e joinListingEngine) HasRounds() bool { return !e.smallPool }
+func (e joinListingEngine) Traits() bundled.Traits { return bundled.Traits{HasRounds: !e.smallPool} }
 
 func (e joinListingEngine) JoinRound(
 	context.Context, string, []string, bool, time.Duration,
-) hint.Place[backends.Fence, durable.StoredRecord, durable.StoredRow] {
+) bundled.Place[durable.StoredRow] {
 	e.calls = append(e.calls, "join")
 	return nil
 }

@@ -12,11 +12,12 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/outbox"
 )
 
-// hintedEngine has every hint that a Store uses, and lists its calls. It always reads the same, and stores nothing.
+// hintedEngine has extras of a bundled engine, and lists its calls. It always reads the same, and stores nothing.
 type hintedEngine struct {
 	durable.Engine
 
@@ -58,10 +59,10 @@ func (e *hintedEngine) CommitWithRows(_ context.Context, key string, fence backe
 
 // confirmLater leaves the confirmation of a read to the pipeline, as the engine of PostgreSQL does.
 func (e *hintedEngine) confirmLater(ctx context.Context) {
-	hint.ConfirmLater(ctx, func(context.Context) error { return e.confirmErr })
+	callctx.ConfirmLater(ctx, func(context.Context) error { return e.confirmErr })
 }
 
-func (e *hintedEngine) SweepPause() time.Duration { return time.Minute }
+func (e *hintedEngine) Traits() bundled.Traits { return bundled.Traits{SweepPause: time.Minute} }
 
 func (e *hintedEngine) CheckIDs(_ string, ids []string) error {
 	if slices.Contains(ids, "too long") {

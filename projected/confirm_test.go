@@ -8,7 +8,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -23,7 +23,7 @@ type replicatedMarker struct {
 }
 
 func (m *replicatedMarker) read(ctx context.Context, _ string) (record, error) {
-	hint.ConfirmLater(ctx, func(context.Context) error {
+	callctx.ConfirmLater(ctx, func(context.Context) error {
 		m.waits++
 		return m.standbyErr
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/memengine"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/pipeline/callctx"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/sim"
@@ -86,7 +86,7 @@ func TestAnUndecodableDuplicateWasAcceptedBefore(t *testing.T) {
 type replicatedMaps struct{ *maps }
 
 func (m replicatedMaps) Read(ctx context.Context, key string) (durable.StoredRecord, error) {
-	hint.ConfirmLater(ctx, context.Context.Err)
+	callctx.ConfirmLater(ctx, context.Context.Err)
 	return m.maps.Read(ctx, key)
 }
 

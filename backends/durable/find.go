@@ -30,10 +30,15 @@ func (s *RowStore[K, B, ID, Row]) Find(ctx context.Context, key K, ids []ID) (ma
 	return found, err
 }
 
+// rowReader is bundled.RowReader, whose package imports this one.
+type rowReader interface {
+	ReadWithRows(ctx context.Context, key string, ids []string) (StoredRecord, []StoredRow, error)
+}
+
 // ReadFor is Read followed by [RowStore.Find], in one request if the database allows that.
 func (s *RowStore[K, B, ID, Row]) ReadFor(ctx context.Context, key K, ids []ID) (backends.Record[B], map[ID]Row, error) {
 	// This does not use As, because a wrapper of the engine must get to see its Read and FindRows.
-	reader, ok := s.engine.(hint.RowReader[StoredRecord, StoredRow])
+	reader, ok := s.engine.(rowReader)
 	if !ok {
 		record, err := s.Read(ctx, key)
 		if err != nil {

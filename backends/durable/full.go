@@ -6,7 +6,6 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/internal/pipeline/badinput"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // This file decides whether an input is to blame for a commit that is too large: see failure.IsBadInput.
@@ -29,6 +28,11 @@ func excuseIfFull[S any](err error, states codec.Codec[S, []byte], stored S, com
 	return &excused
 }
 
+// idChecker is bundled.IDChecker, whose package imports this one.
+type idChecker interface {
+	CheckIDs(key string, ids []string) error
+}
+
 // excuseIfFull is that function for the commit of state and added to a log whose state was stored.
 func (s *LogStore[K, S, ID, T]) excuseIfFull(err error, keyText string, stored S, state []byte, added []StoredEntry) error {
 	if !errors.Is(err, backends.ErrTooLarge) {
@@ -42,7 +46,7 @@ func (s *LogStore[K, S, ID, T]) excuseIfFull(err error, keyText string, stored S
 		ids[i] = entry.ID
 	}
 
-	if checker, ok := As[hint.IDChecker](s.engine); ok && checker.CheckIDs(keyText, ids) != nil {
+	if checker, ok := As[idChecker](s.engine); ok && checker.CheckIDs(keyText, ids) != nil {
 		return err // An ID is too long, whatever the state is.
 	}
 	return excuseIfFull(err, s.states, stored, commitBytes)

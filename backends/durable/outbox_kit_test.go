@@ -51,9 +51,12 @@ func TestOutboxKitWithWriteThrough(t *testing.T) {
 }
 
 // unreadMaps is an engine on which an outbox can skip its reads.
-type unreadMaps struct{ oneStepMaps }
+type unreadMaps struct {
+	oneStepMaps
+	outboxtest.NoRounds
+}
 
-func newUnreadMaps() unreadMaps { return unreadMaps{oneStepMaps{maps: newMaps()}} }
+func newUnreadMaps() unreadMaps { return unreadMaps{oneStepMaps: oneStepMaps{maps: newMaps()}} }
 
 func (m unreadMaps) FindRows(_ context.Context, key string, ids []string) (found []durable.StoredRow, err error) {
 	err = m.read(func() {

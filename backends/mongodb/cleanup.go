@@ -14,14 +14,9 @@ import (
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/stable/share"
 )
-
-var _ hint.SharedExpirer = engine{}
-
-// SharesExpiry implements [hint.SharedExpirer].
-func (engine) SharesExpiry() {}
 
 // expiryInput is what the expiry of a short log reads besides its logState.
 type expiryInput struct {
@@ -36,7 +31,7 @@ func (d *DB) loadForExpiry(ctx context.Context, updates []*logUpdate, logs map[p
 	var registries []ref
 	for _, u := range updates {
 		l := logs[u.p]
-		if u.registry != nil && l.head.Len <= hint.ShortLog {
+		if u.registry != nil && l.head.Len <= bundled.ShortLog {
 			l.expiry = &expiryInput{}
 			partitions = append(partitions, u.p)
 			registries = append(registries, *u.registry)

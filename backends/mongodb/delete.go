@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 // DeleteLog deletes a short log in one transaction, which it shares with other keys.
@@ -21,7 +21,7 @@ func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence)
 			return errConflict
 		}
 
-		if l.head.Len <= hint.ShortLog {
+		if l.head.Len <= bundled.ShortLog {
 			w.removeAll(descendants(l.p.log()))
 			return nil
 		}

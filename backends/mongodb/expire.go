@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
@@ -98,7 +98,7 @@ func (e engine) ExpireLog(ctx context.Context, key string, entries []durable.Sto
 	}
 
 	err = share.ErrAlone
-	if x.before < hint.ShortLog {
+	if x.before < bundled.ShortLog {
 		err = x.runShared(ctx)
 	}
 	if errors.Is(err, share.ErrAlone) {

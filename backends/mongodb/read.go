@@ -11,7 +11,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/stable/share"
 )
 
@@ -144,7 +144,7 @@ func (d *DB) serve(ctx context.Context, reads []*readRequest) (err error) {
 func (d *DB) chunksOfShortLogs(ctx context.Context, reads []*readRequest) (map[partition][]chunkDoc, error) {
 	var short []partition
 	for _, r := range reads {
-		if r.chunks && r.result.logs[r.p].head.Len <= hint.ShortLog {
+		if r.chunks && r.result.logs[r.p].head.Len <= bundled.ShortLog {
 			short = append(short, r.p)
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/servicetest"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // requests returns the number of commands that h has sent.
@@ -82,7 +82,7 @@ func TestTwoDeletionsOfALogInOneBatch(t *testing.T) {
 func TestAShortLogIsDeletedInOneTransaction(t *testing.T) {
 	t.Parallel()
 	h := newDB(t, replicaSet)
-	for length, want := range map[int64]int{hint.ShortLog: 1, hint.ShortLog + 1: 2} {
+	for length, want := range map[int64]int{bundled.ShortLog: 1, bundled.ShortLog + 1: 2} {
 		fence := h.add(t, "k", length).Fence
 		before := h.count("commitTransaction")
 
@@ -98,7 +98,7 @@ func TestLongDeletionsShareTheirPurge(t *testing.T) {
 	h := newDB(t, replicaSet)
 	var fences []backends.Fence
 	for key := range keys {
-		fences = append(fences, h.add(t, fmt.Sprint(key), hint.ShortLog+1).Fence)
+		fences = append(fences, h.add(t, fmt.Sprint(key), bundled.ShortLog+1).Fence)
 	}
 
 	before := h.requests()

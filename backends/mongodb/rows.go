@@ -7,12 +7,12 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 var (
 	_ durable.RowFinder = engine{}
-	_ hint.IDChecker    = engine{}
+	_ bundled.IDChecker = engine{}
 )
 
 func (e engine) Put(ctx context.Context, key string, rows []durable.StoredRow) error {
@@ -84,7 +84,7 @@ func (e engine) Present(ctx context.Context, key string, ids []string) (present 
 	return present, err
 }
 
-// CheckIDs implements [hint.IDChecker].
+// CheckIDs implements [bundled.IDChecker].
 func (e engine) CheckIDs(key string, ids []string) error {
 	return cmp.Or(checkNames(key), checkNames(ids...))
 }

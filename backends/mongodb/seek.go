@@ -1,8 +1,8 @@
 package mongodb
 
-import "github.com/goferry/goferry/internal/stable/hint"
+import "github.com/goferry/goferry/internal/bundled"
 
-var _ hint.Seeker = engine{}
+var _ bundled.Seeker = engine{}
 
 func (e engine) SeekLogs(prefix, after string) string {
 	if after == "" {

@@ -7,14 +7,14 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo/options"
 
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
-// The engine is no hint.PrefixReader. A trim rewrites whole chunks, so it must read them anyway, and the bytes of a page
+// The engine is no bundled.PrefixReader. A trim rewrites whole chunks, so it must read them anyway, and the bytes of a page
 // of Entries are what bounds its transaction.
-var _ hint.Sizer = engine{}
+var _ bundled.Sizer = engine{}
 
-// VisitSizes implements [hint.Sizer].
+// VisitSizes implements [bundled.Sizer].
 func (e engine) VisitSizes(ctx context.Context, keys []string) (map[string]int64, error) {
 	sizes := make(map[string]int64, len(keys))
 	for page := range slices.Chunk(keys, pageLen) {

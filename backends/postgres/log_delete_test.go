@@ -14,8 +14,8 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/servicetest"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // wantLogs checks the number of rows in the table log, and that no other table has a row without its log.
@@ -96,7 +96,7 @@ func TestAShortDeletionFinishesAnInterruptedOne(t *testing.T) {
 
 	errs := concurrently(40, func(i int) error {
 		e, key := kinds[i%2], fmt.Sprint(i)
-		return e.DeleteLog(t.Context(), key, storeLog(t, e, key, hint.ShortLog))
+		return e.DeleteLog(t.Context(), key, storeLog(t, e, key, bundled.ShortLog))
 	})
 	assert.NoError(t, errors.Join(errs...))
 	wantLogs(t, db, 1)
@@ -110,7 +110,7 @@ func TestAFailedPurgeIsAnUnknownOutcome(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, nil)
 	e := db.Engine("test")
-	fence := storeLog(t, e, "k", hint.ShortLog+1)
+	fence := storeLog(t, e, "k", bundled.ShortLog+1)
 	run(t, admin, db.In(`
 		CREATE TABLE SCHEMA.pins (log bigint, pos bigint, FOREIGN KEY (log, pos) REFERENCES SCHEMA.entry);
 		INSERT INTO SCHEMA.pins SELECT log, pos FROM SCHEMA.entry`))

@@ -5,10 +5,10 @@ import (
 	"strconv"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
-var _ hint.Seeker = engine{}
+var _ bundled.Seeker = engine{}
 
 // ListBehind returns a page of the keys that are pending for view or, with parked, that have only skipped entries which
 // are no longer retried. Its cursor is the id of a row in the table log.
@@ -42,7 +42,7 @@ func (e engine) ListLogs(ctx context.Context, from string) (keys []string, next 
 	return e.listKeys(ctx, e.sql.logKeys, from)
 }
 
-// SeekLogs implements [hint.Seeker]. The cursor of ListLogs is the first key that it may return.
+// SeekLogs implements [bundled.Seeker]. The cursor of ListLogs is the first key that it may return.
 func (e engine) SeekLogs(prefix, after string) string {
 	if after == "" {
 		return prefix

@@ -15,8 +15,8 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/servicetest"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // newPartitionedDB returns a DB in which each table in columns has four partitions, by the hash of the given columns.
@@ -67,10 +67,10 @@ func cleanUpLogs(t *testing.T, db *postgres.DB) (steps []string) {
 	t.Helper()
 	ctx, e := t.Context(), db.Engine("test")
 
-	short := storeLog(t, e, "short", hint.ShortLog)
-	long := storeLog(t, e, "long", hint.ShortLog+1)
+	short := storeLog(t, e, "short", bundled.ShortLog)
+	long := storeLog(t, e, "long", bundled.ShortLog+1)
 	for _, key := range append([]string{"expired", "restored"}, numbered(16)...) {
-		storeLog(t, e, key, hint.ShortLog)
+		storeLog(t, e, key, bundled.ShortLog)
 	}
 
 	record := func(err error) {

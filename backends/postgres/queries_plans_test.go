@@ -19,6 +19,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/outboxtest"
 	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/internal/stable/rowstore"
@@ -336,7 +337,7 @@ func useLogs(t *testing.T, db *postgres.DB, key string) {
 	assert.Must(t, err)
 	copied := durable.StoredLog{Len: 1, State: body, Marks: log.Marks, Found: []durable.StoredEntry{{ID: "a", Body: body}}}
 	assert.Must(t, e.DeleteLog(ctx, key, assert.Value(e.RestoreLog(ctx, key, 0, copied))))
-	long := durable.StoredLog{First: hint.ShortLog + 1, State: body}
+	long := durable.StoredLog{First: bundled.ShortLog + 1, State: body}
 	assert.Must(t, e.DeleteLog(ctx, key, assert.Value(e.RestoreLog(ctx, key, 0, long))))
 	assert.Must(t, errors.Join(db.FindLocked(ctx, "hot")...))
 	assert.Must(t, e.RepairView(ctx, "hot", "v", writeNothing))

@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres/internal/columns"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 // Two stored facts keep a kind of [OpenTable] from being taken for a bundled one (outbox/DESIGN.md#claim-and-tag).
@@ -67,16 +67,16 @@ func claimOf(body []byte) (c claim) {
 // tableOfClaim returns a name that is only for messages, so a damaged claim still counts.
 func tableOfClaim(body []byte) string { return cmp.Or(claimOf(body).Table, "(unknown)") }
 
-var _ hint.TableKind[durable.StoredRecord] = engine{}
+var _ bundled.TableKind = engine{}
 
-// TableOfRows implements [hint.TableKind].
+// TableOfRows implements [bundled.TableKind].
 func (e engine) TableOfRows() string {
 	value, _ := e.tableKinds.tables.Load(e.kind)
 	table, _ := value.(string)
 	return table
 }
 
-// ReadTableRecord implements [hint.TableKind].
+// ReadTableRecord implements [bundled.TableKind].
 func (e engine) ReadTableRecord(ctx context.Context, key string) (durable.StoredRecord, error) {
 	record, err := e.readStored(ctx, key)
 	if err != nil {

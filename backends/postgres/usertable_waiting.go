@@ -6,7 +6,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 // This file keeps an input from being committed to a table of [OpenTable] before its row. Only the engine can do that,
@@ -29,7 +29,7 @@ func (e *tableEngine[Row]) refuseNewWaitingRows(ctx context.Context, key string,
 	// wrapper has made unreadable.
 	waiting := outboxOf(body)
 	if !stored.Behind || len(waiting) == 0 || len(missingRows(waiting, outboxOf(stored.Body))) > 0 {
-		return &backends.Error{Class: backends.ErrRefused, Err: hint.ErrWrapped}
+		return &backends.Error{Class: backends.ErrRefused, Err: bundled.ErrWrapped}
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 )
@@ -98,7 +98,7 @@ func (s stockTable) wrappers() map[string]wrappedTable {
 // wantRefusedAsWrapped checks that err blames the program, and neither the input nor an outage.
 func wantRefusedAsWrapped(t *testing.T, err error) {
 	t.Helper()
-	assert.ErrorIs(t, err, hint.ErrWrapped)
+	assert.ErrorIs(t, err, bundled.ErrWrapped)
 	assert.ErrorContains(t, err, "attempts: 1)")
 	assert.Equal(t, failure.IsPermanent(err), true)
 	assert.Equal(t, failure.IsNotWritten(err), true)
@@ -119,7 +119,7 @@ func TestATableJudgesItsRows_OpenRefusesAWrapper(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			stock, err := outbox.Open(movementsWith(outbox.Config{}), wrapped.table, alwaysK, outbox.Options{})
 			if wrapped.seenByOpen {
-				assert.ErrorIs(t, err, hint.ErrWrapped)
+				assert.ErrorIs(t, err, bundled.ErrWrapped)
 				return
 			}
 
@@ -167,7 +167,7 @@ func TestTableRefusesWaitingRowsThatItCannotSee(t *testing.T) {
 	fence := assert.Value(s.engine.Read(t.Context(), "k")).Fence
 	sealed := durable.StoredRecord{Behind: true, Body: []byte(`{"sealed":"c2VhbGVk"}`)}
 
-	assert.ErrorIs(t, assert.Err(s.engine.Commit(t.Context(), "k", fence, sealed)), hint.ErrWrapped)
+	assert.ErrorIs(t, assert.Err(s.engine.Commit(t.Context(), "k", fence, sealed)), bundled.ErrWrapped)
 }
 
 // The record has changed since the sweeper read it, so the sweeper must not be taken for a wrapper.

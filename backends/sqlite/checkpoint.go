@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/pipeline/operator"
 )
 
 // markRow is a checkpoint as markColumns selects it. The fields have the types that the driver returns, because
@@ -54,7 +54,7 @@ func (e engine) MoveMarkWith(
 	ctx context.Context, key string, read backends.Mark, move backends.Move,
 	write func(ctx context.Context, tx any) error,
 ) (backends.Mark, error) {
-	if hint.RetryRequested(read.Stall) {
+	if operator.HasRetry(read.Stall) {
 		e.stuck.backoffs.requestRetry(e.viewKey(key, read.View))
 	}
 

@@ -5,12 +5,12 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 var (
-	_ durable.SummaryLister                  = engine{}
-	_ hint.PrefixReader[durable.StoredEntry] = engine{}
+	_ durable.SummaryLister = engine{}
+	_ bundled.PrefixReader  = engine{}
 )
 
 // summariesPerPage is the number of logs in a page of ListSummaries.
@@ -29,7 +29,7 @@ func (e engine) ListSummaries(ctx context.Context, from string) (logs []durable.
 	return logs, next, err
 }
 
-// EntryPrefixes implements [hint.PrefixReader].
+// EntryPrefixes implements [bundled.PrefixReader].
 func (e engine) EntryPrefixes(ctx context.Context, key string, from, to int64) ([]durable.StoredEntry, error) {
 	return queryAll(ctx, e, entryColumns, selectPrefixes, e.kind, key, from, to, pageSize)
 }

@@ -5,10 +5,10 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
-var _ hint.RowReader[durable.StoredRecord, durable.StoredRow] = engine{}
+var _ bundled.RowReader = engine{}
 
 // recordRead is a request to read a record with some of its rows and, once it has run, the result.
 type recordRead struct {
@@ -19,7 +19,7 @@ type recordRead struct {
 	rows   []durable.StoredRow
 }
 
-// ReadWithRows implements [hint.RowReader].
+// ReadWithRows implements [bundled.RowReader].
 func (e engine) ReadWithRows(ctx context.Context, key string, ids []string) (durable.StoredRecord, []durable.StoredRow, error) {
 	op := &recordRead{kind: e.kind, key: key, ids: ids}
 	if err := e.sharedReads.Do(ctx, op); err != nil {

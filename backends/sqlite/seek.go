@@ -1,10 +1,10 @@
 package sqlite
 
-import "github.com/goferry/goferry/internal/stable/hint"
+import "github.com/goferry/goferry/internal/bundled"
 
-var _ hint.Seeker = engine{}
+var _ bundled.Seeker = engine{}
 
-// SeekLogs implements [hint.Seeker]. A cursor of ListLogs is the first key to list.
+// SeekLogs implements [bundled.Seeker]. A cursor of ListLogs is the first key to list.
 func (e engine) SeekLogs(prefix, after string) string {
 	if after == "" {
 		return prefix

@@ -6,12 +6,12 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
-var _ hint.RowCommitter[backends.Fence, durable.StoredRow] = engine{}
+var _ bundled.RowCommitter[durable.StoredRow] = engine{}
 
-// CommitWithRows implements [hint.RowCommitter].
+// CommitWithRows implements [bundled.RowCommitter].
 func (e engine) CommitWithRows(
 	ctx context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,
 ) (backends.Fence, error) {

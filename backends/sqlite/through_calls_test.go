@@ -13,8 +13,8 @@ import (
 	"github.com/goferry/goferry/backends/sqlite"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/outboxtest"
-	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -58,7 +58,7 @@ type hintedSpy struct {
 
 func (s *hintedSpy) ReadWithRows(ctx context.Context, key string, ids []string) (durable.StoredRecord, []durable.StoredRow, error) {
 	s.calls = append(s.calls, "ReadWithRows")
-	return s.Engine.(hint.RowReader[durable.StoredRecord, durable.StoredRow]).ReadWithRows(ctx, key, ids)
+	return s.Engine.(bundled.RowReader).ReadWithRows(ctx, key, ids)
 }
 
 func (s *hintedSpy) CommitWithRows(

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 // entriesPerPage is how many entries are trimmed or deleted in one transaction, so that other writes need
@@ -113,7 +113,7 @@ func (e engine) DeleteLog(ctx context.Context, key string, fence backends.Fence)
 // detached log remains.
 func (t *tx) deleteShortLog(kind string) (done bool, err error) {
 	var logID, first, length int64
-	if err := t.scanRow(selectDetachedLog, []any{kind}, &logID, &first, &length); err != nil || length > hint.ShortLog {
+	if err := t.scanRow(selectDetachedLog, []any{kind}, &logID, &first, &length); err != nil || length > bundled.ShortLog {
 		return false, err
 	}
 	if _, err := t.deletePage(kind); err != nil {

@@ -18,8 +18,8 @@ import (
 
 const repository, root = "github.com/goferry/goferry", "../.."
 
-// TestInternalsStayInTheirModule checks that no module imports an internal package of another. Tests may,
-// and so may any code if the package is in internal/stable.
+// TestInternalsStayInTheirModule checks that no module imports an internal package of another, except those
+// of the core, whose version a program must give to all modules. Tests may import any.
 func TestInternalsStayInTheirModule(t *testing.T) {
 	t.Parallel()
 	all, imports := scan(t)
@@ -33,7 +33,10 @@ func TestInternalsStayInTheirModule(t *testing.T) {
 		}
 		for _, other := range imported {
 			ours := strings.HasPrefix(other, repository+"/")
-			if ours && strings.Contains(other+"/", "/internal/") && moduleOf(all, other) != module && !modules.Stable(other) {
+			if !ours || !strings.Contains(other+"/", "/internal/") {
+				continue
+			}
+			if owner := moduleOf(all, other); owner != module && owner != repository {
 				t.Errorf("%s imports %s, of another module", pkg, other)
 			}
 		}

@@ -147,7 +147,10 @@ func (f faultyEngine) CommitWithRows(
 }
 
 // faultyUnreadEngine is a faultyEngine on an [UnreadEngine].
-type faultyUnreadEngine struct{ faultyEngine }
+type faultyUnreadEngine struct {
+	faultyEngine
+	NoRounds
+}
 
 func (f faultyUnreadEngine) CommitUnread(
 	_ context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,

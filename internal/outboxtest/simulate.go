@@ -132,7 +132,7 @@ func (h *history) runProcess(yield func(struct{}) bool) {
 
 		_, canGuess := h.engine.(UnreadEngine)
 		if canGuess && h.random.IntN(3) > 0 {
-			pipeline, withFaults = writeCached, outbox.OnEngine[Receipt](faultyUnreadEngine{faultyEngine{h.engine, faulty}})
+			pipeline, withFaults = writeCached, outbox.OnEngine[Receipt](faultyUnreadEngine{faultyEngine: faultyEngine{h.engine, faulty}})
 		}
 	}
 

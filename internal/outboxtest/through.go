@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -22,7 +22,7 @@ import (
 type ThroughEngine interface {
 	durable.Engine
 	durable.RowFinder
-	hint.RowCommitter[backends.Fence, durable.StoredRow]
+	bundled.RowCommitter[durable.StoredRow]
 }
 
 // ThroughKit returns the kit of a pipeline with WriteThrough.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/deepcopy"
 	"github.com/goferry/goferry/internal/service/heads"
@@ -25,13 +25,14 @@ import (
 // more likely to contain a duplicate.
 const maxGuessedBatch = 4
 
-// newHeads returns an empty cache of heads, with which a commit can skip its read. It returns nil unless the engine is
-// a [hint.Checker]. On any other engine, a commit from a stale head would disturb the commits of other keys.
+// newHeads returns an empty cache of heads, with which a commit can skip its read. It returns nil unless the engine
+// checks such commits. On any other engine, a commit from a stale head would disturb the commits of other keys.
 func (s Storage) newHeads() *heads.Cache {
-	if _, ok := durable.As[hint.Checker](s.Engine); !ok {
+	traits := bundled.TraitsOf(s.Engine)
+	if !traits.ChecksUnread {
 		return nil
 	}
-	if repeater, ok := durable.As[hint.FenceRepeater](s.Engine); ok && repeater.MayRepeatFences() {
+	if traits.MayRepeatFences {
 		return nil // A head that the store has lost could pass for the current one.
 	}
 	return new(heads.Cache)

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/pace"
 	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/retention"
 	"github.com/goferry/goferry/internal/stable/erase"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // Package retention does the work of trimming entries and forgetting IDs, but knows nothing of states. This file
@@ -105,7 +105,7 @@ func (s *Service) openRetention(ctx context.Context) error {
 	// database has a clock.
 	s.retention.Hurry, _ = ctx.Value(retention.HurryKey{}).(int)
 	s.retention.Clock, _ = durable.As[durable.Clock](s.Engine)
-	_, s.retention.Shared = durable.As[hint.SharedExpirer](s.Engine)
+	s.retention.Shared = bundled.TraitsOf(s.Engine).SharesExpiry
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/memengine"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
@@ -54,7 +55,7 @@ type replica struct {
 	db      *replicated
 }
 
-func (replica) ChecksUnread() {}
+func (replica) Traits() bundled.Traits { return bundled.Traits{ChecksUnread: true} }
 
 // do runs call on the current server. While the standby follows, it repeats every call, and so has the same fences.
 func (r replica) do(ctx context.Context, call func(ctx context.Context, server durable.LogEngine, salt backends.Fence)) {

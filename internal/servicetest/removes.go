@@ -10,8 +10,8 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	worker "github.com/goferry/goferry/internal/service/retention"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // RetentionRemoves checks that retention removes finished keys, and all entries but the last of other keys. It opens a
@@ -22,7 +22,7 @@ func RetentionRemoves(t *testing.T, db goferry.DB, name string) {
 	d.Logger = slog.New(slog.DiscardHandler)
 
 	// Short logs expire in shared transactions, and long ones in their own.
-	lengths := map[string]int{"short": 2, "long": hint.ShortLog + 2}
+	lengths := map[string]int{"short": 2, "long": bundled.ShortLog + 2}
 	writer, err := goferry.Open(t.Context(), db, d)
 	assert.Must(t, err)
 	for key, length := range lengths {
@@ -43,7 +43,7 @@ func RetentionRemoves(t *testing.T, db goferry.DB, name string) {
 	want := map[string]int{"short": 1, "long": 1, "finished short": 0, "finished long": 0}
 	for key, entries := range want {
 		scene{T: t}.await("the expiry of "+key, func() bool {
-			remaining, err := e.Identities(t.Context(), key, 0, 2*hint.ShortLog)
+			remaining, err := e.Identities(t.Context(), key, 0, 2*bundled.ShortLog)
 			return err == nil && len(remaining) == entries
 		})
 	}

@@ -6,10 +6,9 @@ import (
 	"sync/atomic"
 
 	"github.com/goferry/goferry"
-	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 func init() {
@@ -23,7 +22,7 @@ func cachedHeads(s scene) {
 	other := open(s, counter())
 	caches := s.store.Virtual
 	if !caches {
-		_, caches = durable.As[hint.Checker](s.db.Kind("counter"))
+		caches = bundled.TraitsOf(s.db.Kind("counter")).ChecksUnread
 	}
 	var reads, moves atomic.Int64
 	s.db = goferry.WithFaults(s.db, faults.New(faults.Plan{Hook: func(e faults.Event) {

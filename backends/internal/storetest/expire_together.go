@@ -11,7 +11,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 // cleanupCase is a log, calls that expire or delete it concurrently, and what they must leave.
@@ -52,8 +52,8 @@ func cleanupCases() []cleanupCase {
 			"expired and deleted", 4, all, []cleanupCall{expiring("e0=", "e1=KEY"), deleting(0)},
 			[]string{"ok ok", "conflict ok"}, "from 0:",
 		},
-		{"the longest short log", hint.ShortLog, skipping, []cleanupCall{deleting(0)}, []string{"ok"}, "from 0:"},
-		{"a long log", hint.ShortLog + 1, skipping, []cleanupCall{deleting(0)}, []string{"ok"}, "from 0:"},
+		{"the longest short log", bundled.ShortLog, skipping, []cleanupCall{deleting(0)}, []string{"ok"}, "from 0:"},
+		{"a long log", bundled.ShortLog + 1, skipping, []cleanupCall{deleting(0)}, []string{"ok"}, "from 0:"},
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/stable/hint"
 )
 
@@ -80,7 +81,7 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 			return err
 		}},
 		{"ReadWithRows", func() error {
-			_, _, err := e.(hint.RowReader[durable.StoredRecord, durable.StoredRow]).ReadWithRows(ctx, "a", []string{"1", "absent"})
+			_, _, err := e.(bundled.RowReader).ReadWithRows(ctx, "a", []string{"1", "absent"})
 			return err
 		}},
 		{"CommitWithRows of a new record", func() error { return commitWithRows(ctx, e, "b", 0, rows) }},
@@ -97,7 +98,7 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 		{"ReadLog with two IDs", func() error { _, err := e.ReadLog(ctx, "l", []string{"1", "2"}); return err }},
 		{"Entries", func() error { _, err := e.Entries(ctx, "l", 0, end); return err }},
 		{"EntryPrefixes", func() error {
-			_, err := e.(hint.PrefixReader[durable.StoredEntry]).EntryPrefixes(ctx, "l", 0, end)
+			_, err := e.(bundled.PrefixReader).EntryPrefixes(ctx, "l", 0, end)
 			return err
 		}},
 		{"Identities", func() error { _, err := e.Identities(ctx, "l", 0, end); return err }},
@@ -187,6 +188,6 @@ func Failures(t *testing.T, e Whole, kinds func(context.Context) ([]string, erro
 }
 
 func commitWithRows(ctx context.Context, e Whole, key string, fence backends.Fence, rows []durable.StoredRow) error {
-	_, err := e.(hint.RowCommitter[backends.Fence, durable.StoredRow]).CommitWithRows(ctx, key, fence, []byte("3"), rows)
+	_, err := e.(bundled.RowCommitter[durable.StoredRow]).CommitWithRows(ctx, key, fence, []byte("3"), rows)
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -114,7 +115,7 @@ func unreadCommits[Tx any](t *testing.T, s *till[Tx]) {
 		}
 	}
 	want := backends.ErrCommitted
-	if _, checks := durable.As[hint.Checker](s.tables.Kind("any")); checks {
+	if bundled.TraitsOf(s.tables.Kind("any")).ChecksUnread {
 		want = backends.ErrConflict
 		turns, _ := durable.As[durable.TurnEngine](s.tables.Kind("unread"))
 		release := turns.TakeTurn(t.Context(), "unread", time.Minute, time.Minute)

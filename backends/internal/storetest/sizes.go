@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 // filler returns size bytes of text. Its 32nd byte is in the middle of a character.
@@ -98,7 +98,7 @@ func readAtTheLimit(t *testing.T, e durable.SummaryLister, body []byte) {
 	assert.Must(t, err)
 	wantBytes(t, summaries[0].FirstBody, body[:32])
 
-	if reader, ok := e.(hint.PrefixReader[durable.StoredEntry]); ok {
+	if reader, ok := e.(bundled.PrefixReader); ok {
 		page, err := reader.EntryPrefixes(t.Context(), "k", 0, 2)
 		assert.Must(t, err)
 		assert.Equal(t, len(page), 2)
@@ -124,7 +124,7 @@ func commitLarge(t *testing.T, e durable.LogEngine, key string, n int64, body, s
 	return fence
 }
 
-// VisitSizes checks the sizes that an engine reports: as a [hint.Sizer], or else in its summaries.
+// VisitSizes checks the sizes that an engine reports: as a [bundled.Sizer], or else in its summaries.
 func VisitSizes(t *testing.T, e durable.LogEngine) {
 	const unit = 100_000
 	commitLarge(t, e, "k", 2, []byte("small"), nil)
@@ -133,7 +133,7 @@ func VisitSizes(t *testing.T, e durable.LogEngine) {
 
 	want := map[string]int64{"k": 0, "k/state é": 2, "entries": 3, "absent": 0}
 	sizes := map[string]int64{}
-	if sizer, ok := e.(hint.Sizer); ok {
+	if sizer, ok := e.(bundled.Sizer); ok {
 		var err error
 		sizes, err = sizer.VisitSizes(t.Context(), []string{"k", "k/state é", "entries", "absent"})
 		assert.Must(t, err)

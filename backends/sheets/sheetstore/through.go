@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
 )
 
-// CommitWithRows implements hint.RowCommitter. The record and the rows are tasks of one transaction of the queue.
+// CommitWithRows implements bundled.RowCommitter. The record and the rows are tasks of one transaction of the queue.
 func (e engine) CommitWithRows(
 	ctx context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,
 ) (backends.Fence, error) {

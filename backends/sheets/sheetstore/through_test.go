@@ -14,14 +14,14 @@ import (
 	"github.com/goferry/goferry/backends/sheets/sheetstore"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/outboxtest"
-	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
 
-type rowCommitter = hint.RowCommitter[backends.Fence, durable.StoredRow]
+type rowCommitter = bundled.RowCommitter[durable.StoredRow]
 
 func TestRequestsOfABatch(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {

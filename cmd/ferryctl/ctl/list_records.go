@@ -10,7 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 // recordKeys is the [keySource] of a kind's records.
@@ -32,7 +32,7 @@ func (r recordKeys) page(ctx context.Context, q keyQuery) ([]string, error) {
 		return nil, fmt.Errorf("%w: the last key does not have the prefix", backends.ErrInvalid)
 	}
 
-	if seeker, ok := durable.As[hint.Seeker](r.engine); ok {
+	if seeker, ok := durable.As[bundled.Seeker](r.engine); ok {
 		return r.pageBySeek(ctx, seeker, q)
 	}
 	return r.pageBySort(ctx, q)
@@ -40,7 +40,7 @@ func (r recordKeys) page(ctx context.Context, q keyQuery) ([]string, error) {
 
 // pageBySeek reads only the keys of the page. The stores that ferryctl opens list records and logs with the same cursors,
 // except that on MongoDB a key's record follows its log, so that the last key comes again.
-func (r recordKeys) pageBySeek(ctx context.Context, seeker hint.Seeker, q keyQuery) ([]string, error) {
+func (r recordKeys) pageBySeek(ctx context.Context, seeker bundled.Seeker, q keyQuery) ([]string, error) {
 	page := []string{}
 	beforeLast := q.continues && q.last == "" // No engine can seek to the empty key, and not all list it first.
 

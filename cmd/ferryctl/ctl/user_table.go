@@ -9,16 +9,14 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 // userTable is the name of the table in which a kind of postgres.OpenTable has its rows. It is empty for any other kind.
 type userTable string
 
-type tableKind = hint.TableKind[durable.StoredRecord]
-
 func userTableOf(engine durable.Engine) userTable {
-	if kind, ok := engine.(tableKind); ok {
+	if kind, ok := engine.(bundled.TableKind); ok {
 		return userTable(kind.TableOfRows())
 	}
 	return ""
@@ -41,7 +39,7 @@ func readAnyRecord(ctx context.Context, engine durable.Engine, key string) (dura
 	if userTableOf(engine) == "" {
 		return engine.Read(ctx, key)
 	}
-	return engine.(tableKind).ReadTableRecord(ctx, key)
+	return engine.(bundled.TableKind).ReadTableRecord(ctx, key)
 }
 
 // isStray reports whether an error of [readAnyRecord] is for a key that a program has created without its [userTable].

@@ -59,8 +59,11 @@ func (d *Doubts) Take() Notes {
 	return notes
 }
 
-// ConfirmLater notes that a read with ctx may have seen a write that a failover would lose. It returns false if ctx
-// has no [Doubts].
+// ConfirmLater notes that a read with ctx may have seen a write that was never acknowledged, and that a failover would
+// lose. confirm must wait until all that the read has seen is as durable as an acknowledged write, or fail with a
+// *backends.Error. It is called, possibly more than once, if a pipeline relies on the read without a write of its own.
+//
+// ConfirmLater returns false, and confirm is never called, if ctx has no [Doubts].
 func ConfirmLater(ctx context.Context, confirm func(context.Context) error) bool {
 	return note(ctx, func(n *Notes) { n.Confirmations = append(n.Confirmations, confirm) })
 }

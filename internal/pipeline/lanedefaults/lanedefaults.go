@@ -30,7 +30,7 @@ func ForBundledStore(c ferry.Config) ferry.Config {
 	return ForAnyStore(c)
 }
 
-// WithGathering returns c for a store that is known to take larger batches, such as a hint.Gatherer.
+// WithGathering returns c for a store that is known to take larger batches: see bundled.Traits.Gathers.
 func WithGathering(c ferry.Config) ferry.Config {
 	c.GatherBelow = cmp.Or(c.GatherBelow, 250*time.Millisecond)
 	return c

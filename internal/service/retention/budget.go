@@ -5,7 +5,7 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 const (
@@ -44,7 +44,7 @@ func (b budget) release(size int64) {
 	}
 }
 
-// measure corrects the sizes of the short logs among keys, if the engine is a [hint.Sizer]. If that call fails, they are
+// measure corrects the sizes of the short logs among keys, if the engine is a [bundled.Sizer]. If that call fails, they are
 // visited like long logs, a few at a time, so that one key cannot stop the pass.
 func (w *Worker) measure(ctx context.Context, keys []dueKey) {
 	var short []string
@@ -69,7 +69,7 @@ func (w *Worker) measure(ctx context.Context, keys []dueKey) {
 func (w *Worker) visitSizes(ctx context.Context, keys []string) (_ map[string]int64, err error) {
 	defer failure.Recover(&err)
 
-	sizer, ok := durable.As[hint.Sizer](w.Data.Engine)
+	sizer, ok := durable.As[bundled.Sizer](w.Data.Engine)
 	if !ok || len(keys) == 0 {
 		return nil, nil
 	}

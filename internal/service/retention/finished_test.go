@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 func TestAKeyIsRemovedWhenItsLastIDHasExpired(t *testing.T) {
@@ -197,9 +197,9 @@ func TestRemovalReadsNothingTwice(t *testing.T) {
 		want            string
 	}{
 		{"one entry", 1, 0, "read, entries, remove"},
-		{"a short log", hint.ShortLog, 0, "read, entries, secure, expire, remove"},
+		{"a short log", bundled.ShortLog, 0, "read, entries, secure, expire, remove"},
 		{"a trimmed log", 3, 2, "read, entries, ids, expire, remove"},
-		{"a long log", hint.ShortLog + 1, 0, "read, entries, entries, secure, expire, remove"},
+		{"a long log", bundled.ShortLog + 1, 0, "read, entries, entries, secure, expire, remove"},
 	}
 	for _, test := range tests {
 		runCase(t, test.name, func(db *database) {
@@ -276,7 +276,7 @@ func TestAKeyIsRemovedAlthoughAnotherTrimOvertakesItsVisit(t *testing.T) {
 	t.Parallel()
 	for read := range 2 {
 		runCase(t, fmt.Sprint("before read ", read), func(db *database) {
-			const length = hint.ShortLog + 1
+			const length = bundled.ShortLog + 1
 			db.fill("k", slices.Repeat(ages{ancient}, length)...)
 			p := db.process().removing()
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
 	"github.com/goferry/goferry/internal/pipeline/pace"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 const (
@@ -188,7 +188,7 @@ func (w *Worker) listKeysToVisit(
 	for _, log := range summaries[lastDone+1:] {
 		if w.needsVisit(&p, log) {
 			lastTime, _ := envelope.TimeOf(log.LastBody)
-			short := log.Len <= hint.ShortLog && lastTime < p.Cutoffs.Entries
+			short := log.Len <= bundled.ShortLog && lastTime < p.Cutoffs.Entries
 			keys = append(keys, dueKey{name: log.Key, lastTime: lastTime, short: short, size: log.Size})
 			continue
 		}

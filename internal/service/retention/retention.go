@@ -46,7 +46,7 @@ type Worker struct {
 	// Pace limits the work per second. Rate is its limit, or zero for its default.
 	Pace *pace.Pace
 	Rate int
-	// Shared says that Data.Engine is a [hint.SharedExpirer].
+	// Shared is bundled.Traits.SharesExpiry of Data.Engine.
 	Shared bool
 
 	// Data has the logs of the service, and Control has the logs of [Namespace].

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/pipeline/pace"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // sharing makes p treat its engine as one that groups calls, at this rate.
@@ -34,11 +34,11 @@ func TestOnlyShortLogsOfASharingEngineAreVisitedManyAtOnce(t *testing.T) {
 		rate, length int
 		want         int
 	}{
-		{"the default rate", true, 0, hint.ShortLog, 100},
+		{"the default rate", true, 0, bundled.ShortLog, 100},
 		{"a high rate", true, 1_000_000, 2, 128},
 		{"a low rate", true, 1000, 2, 10},
 		{"a very low rate", true, 200, 2, 4},
-		{"long logs", true, 0, hint.ShortLog + 1, 4},
+		{"long logs", true, 0, bundled.ShortLog + 1, 4},
 		{"an engine that does not share", false, 0, 2, 4},
 	}
 	for _, test := range tests {

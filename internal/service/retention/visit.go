@@ -11,9 +11,9 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/pipeline/fair"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 const (
@@ -100,7 +100,7 @@ func (v *visit) run(ctx context.Context) error {
 // call. Of a longer one it does not, because it is not yet known whether any has expired.
 func (v *visit) readFirstPage(ctx context.Context, log envelope.Log) (err error) {
 	to := log.First + 1
-	if log.Len <= hint.ShortLog {
+	if log.Len <= bundled.ShortLog {
 		to = log.Len
 	}
 
@@ -112,7 +112,7 @@ func (v *visit) readFirstPage(ctx context.Context, log envelope.Log) (err error)
 // offset from was trimmed meanwhile.
 func (v *visit) fetchEntries(ctx context.Context, from, to int64) ([]durable.StoredEntry, error) {
 	rows, err := call(ctx, v.worker, func(ctx context.Context) ([]durable.StoredEntry, error) {
-		if reader, ok := durable.As[hint.PrefixReader[durable.StoredEntry]](v.logs.Engine); ok {
+		if reader, ok := durable.As[bundled.PrefixReader](v.logs.Engine); ok {
 			return reader.EntryPrefixes(ctx, v.key, from, to)
 		}
 		return v.logs.Engine.Entries(ctx, v.key, from, to)

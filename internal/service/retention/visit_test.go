@@ -12,8 +12,8 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 type ages = []time.Duration
@@ -312,7 +312,7 @@ func TestAVisitEndsWhenAnotherHasOvertakenIt(t *testing.T) {
 		assert.Equal(db, p.opsOn("k"), "read, entries")
 	})
 	runCase(t, "before the second read", func(db *database) {
-		db.fill("k", slices.Repeat(ages{ancient}, hint.ShortLog+1)...) // A short log is read only once.
+		db.fill("k", slices.Repeat(ages{ancient}, bundled.ShortLog+1)...) // A short log is read only once.
 		p := db.process()
 		p.on("entries", "k", func(c call) error {
 			if c.size > 1 {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -127,7 +127,7 @@ func checkPageArgs(prefix, after string, limit int) error {
 
 // matching yields the keys that have prefix and follow after, including the deleted ones.
 func (s Service) matching(ctx context.Context, prefix, after string) iter.Seq2[string, error] {
-	seeker, ok := durable.As[hint.Seeker](s.Engine)
+	seeker, ok := durable.As[bundled.Seeker](s.Engine)
 	if !ok {
 		return s.matchingBySort(ctx, prefix, after)
 	}

@@ -6,11 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 )
+
+var _ bundled.RoundEngine[durable.StoredRow] = engine{}
 
 // engine is the world as a process with WriteThrough and a cache sees it. The fence of the record is its version.
 type engine struct {
@@ -54,6 +58,10 @@ func (e engine) CommitWithRows(_ context.Context, _ string, fence backends.Fence
 func (e engine) CommitUnread(_ context.Context, _ string, fence backends.Fence, body []byte, rows []durable.StoredRow) (backends.Fence, error) {
 	e.process.world.guessed = true
 	return fence + 1, e.write("guess "+string(body), fence, rows, func(w *world) { w.storeWithRows(body, rows) })
+}
+
+func (engine) JoinRound(context.Context, string, []string, bool, time.Duration) bundled.Place[durable.StoredRow] {
+	return nil
 }
 
 // write sends a request that calls apply if the record has this fence, and the table has none of absent.

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/sim/internal/kit"
@@ -55,7 +55,7 @@ func (c tableChecks[Row]) checkRecords(ctx context.Context, table outbox.Table[R
 	var absent outbox.Record[[]string, Row]
 	next, _, _ := commit.Step(absent, id)
 	_, err := commit.Write(watched, ctx, key, absent, next)
-	if errors.Is(err, hint.ErrWrapped) { // No pipeline commits through its Swap, so there is nothing to watch.
+	if errors.Is(err, bundled.ErrWrapped) { // No pipeline commits through its Swap, so there is nothing to watch.
 		c.onOneWrite()
 		_, err = commit.Write(table, ctx, key, absent, next)
 		return err

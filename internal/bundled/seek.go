@@ -1,4 +1,4 @@
-package hint
+package bundled
 
 // Seeker is an engine whose ListLogs has a fixed order, in which keys with a common prefix are adjacent.
 // A page of a service's keys then need not list all of them.

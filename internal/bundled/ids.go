@@ -1,4 +1,4 @@
-package hint
+package bundled
 
 // IDChecker is an engine whose records can hold an ID that its rows cannot have.
 type IDChecker interface {

@@ -1,15 +1,15 @@
-package hint
+package bundled
 
 import (
 	"context"
 	"errors"
 	"reflect"
 
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 )
 
-// TypedEngine is an engine whose rows are the columns of a user's table. It is a [RowCommitter], an [UnreadCommitter] and a
-// [RoundEngine] for a [TypedRow]. Find it with a type assertion too.
+// TypedEngine is an engine whose rows are the columns of a user's table. It is a [RoundEngine] for a [TypedRow].
 //
 // The table's constraints judge the rows, so a refusal of CommitWithRows is the batch's answer. CommitWithRows also takes
 // the fence of a pending record, which stays pending. The engine's Commit refuses a new waiting row with [ErrWrapped].
@@ -36,20 +36,10 @@ type TypedRow[Row any] struct {
 }
 
 // TableKind is the bundled engine of a kind that may belong to a [TypedEngine]. If it does, the engine only lists records
-// and measures their lag, and refuses everything else that concerns records or rows. Record is durable.StoredRecord.
-type TableKind[Record any] interface {
+// and measures their lag, and refuses everything else that concerns records or rows.
+type TableKind interface {
 	// TableOfRows returns the name of the user's table, or "" for an ordinary kind. It sends no request.
 	TableOfRows() string
 	// ReadTableRecord returns what the Read of the TypedEngine would.
-	ReadTableRecord(ctx context.Context, key string) (Record, error)
+	ReadTableRecord(ctx context.Context, key string) (durable.StoredRecord, error)
 }
-
-type anyOrderKey struct{}
-
-// InAnyOrder returns the context for a call of an engine's Rows whose caller does not rely on their order.
-func InAnyOrder(ctx context.Context) context.Context {
-	return context.WithValue(ctx, anyOrderKey{}, true)
-}
-
-// AllowsAnyOrder reports whether ctx comes from [InAnyOrder].
-func AllowsAnyOrder(ctx context.Context) bool { return ctx.Value(anyOrderKey{}) != nil }

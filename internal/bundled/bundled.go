@@ -1,0 +1,64 @@
+// Package bundled describes what the bundled engines offer beyond the interfaces of package durable. Facts about an engine
+// are its [Traits], and further requests are the methods of optional interfaces.
+//
+// A wrapper can hide both. There are three rules of discovery:
+//
+//  1. [RowReader], [RowCommitter], [RoundEngine], [TypedEngine] and [TableKind] are found by a type assertion on the
+//     engine. Any wrapper hides them, even one with Unwrap, so that no read or commit bypasses it.
+//  2. The traits and the other interfaces, like rowstore.Pager, are found with [durable.As], which follows Unwrap.
+//  3. An outbox's pipeline uses what its table has found only if that table is itself an outbox.Store, or a result of
+//     outbox.Atomic. Any wrapper of the table leaves it the five methods.
+//
+// Hiding an interface can cost more than speed. A TypedEngine that is hidden refuses every new input, with
+// [ErrWrapped].
+package bundled
+
+import (
+	"time"
+
+	"github.com/goferry/goferry/backends/durable"
+)
+
+// Traits are the facts about an engine by which outboxes and services choose how to use it. They never change.
+type Traits struct {
+	// Gathers says that the engine is known to take the larger batches of ferry.Config.GatherBelow, so outboxes and
+	// services on it gather by default. That of etcd is not: see ferry/DESIGN.md#gathering.
+	Gathers bool
+
+	// ChecksUnread says that the engine makes up for the skipped read of a log, which hint.Commit.Unread announces. If the
+	// log already has one of the commit's IDs, or other writers are taking turns on the key, the commit fails with a
+	// conflict. That does not affect the other commits in the same transaction.
+	ChecksUnread bool
+
+	// MayRepeatFences says that the engine can lose a write, and then issue the same fence for another, while its callers
+	// keep running. No commit may then skip its read: one from a cached state would pass the check of that fence, and bring
+	// the lost state back without its rows or entries.
+	MayRepeatFences bool
+
+	// HasRounds says that the configuration of a [RoundEngine] lets JoinRound return a place.
+	HasRounds bool
+
+	// SharesExpiry says that concurrent calls of Identities, ExpireLog and DeleteLog for short logs share round trips, as
+	// commits do. Retention can then visit many short logs at once without using up its connections.
+	//
+	// SQLite has a single writer, so its commits would wait for the cleanups of all those logs.
+	SharesExpiry bool
+
+	// SweepPause is set if the engine's requests count towards a small quota. It is the shortest pause between two listings
+	// of pending keys that leaves the quota to the writers.
+	SweepPause time.Duration
+}
+
+// Engine is an engine that has traits. Read them with [TraitsOf].
+type Engine interface {
+	Traits() Traits
+}
+
+// TraitsOf returns the traits of engine, or of the first engine that it unwraps to and that has any. Otherwise they are
+// zero, as for a user's engine.
+func TraitsOf(engine any) Traits {
+	if found, ok := durable.As[Engine](engine); ok {
+		return found.Traits()
+	}
+	return Traits{}
+}
