@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/bundled"
 )
 
 // This file takes [Options].Logger to the pipeline and to the engine. Both may serve several outboxes, so the logger travels
@@ -42,7 +42,7 @@ func (l *loggingTable[Row]) traits() storeTraits { return traitsOf(l.Table) }
 
 // onLoggingEngine returns the capability of that name for a [Store] on engine.
 func onLoggingEngine[Row any](engine durable.Engine) func(*slog.Logger) *Store[Row] {
-	logging, ok := engine.(hint.Logging[durable.Engine])
+	logging, ok := engine.(bundled.Logging)
 	if !ok {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/pipeline/operator"
 )
 
 // markRow is a checkpoint as markColumns selects it. The fields have the types that the driver returns, because
@@ -53,7 +53,7 @@ func (e engine) MoveMark(ctx context.Context, key string, read backends.Mark, mo
 func (e engine) MoveMarkWith(
 	ctx context.Context, key string, read backends.Mark, move backends.Move, view backends.TxView,
 ) (backends.Mark, error) {
-	if hint.RetryRequested(read.Stall) {
+	if operator.HasRetry(read.Stall) {
 		e.stuck.backoffs.requestRetry(e.viewKey(key, read.View))
 	}
 

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/bundled"
 	"github.com/goferry/goferry/internal/stable/hint"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -149,7 +150,7 @@ func unreadCommits[Tx any](t *testing.T, s *till[Tx]) {
 		}
 	}
 	want := backends.ErrCommitted
-	if _, checks := durable.As[hint.Checker](s.tables.Kind("any")); checks {
+	if bundled.TraitsOf(s.tables.Kind("any")).ChecksUnread {
 		want = backends.ErrConflict
 		turns, _ := durable.As[durable.TurnEngine](s.tables.Kind("unread"))
 		release := turns.TakeTurn(t.Context(), "unread", time.Minute, time.Minute)
