@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )

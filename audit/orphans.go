@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // errForgotten is the permanent error for rows that were not removed, because retention may have removed their entries

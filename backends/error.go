@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/badinput"
-	"github.com/goferry/goferry/internal/pipeline/conflict"
+	"github.com/goferry/goferry/internal/base/badinput"
+	"github.com/goferry/goferry/internal/base/conflict"
 )
 
 // The classes of an [Error]. Each error has exactly one, which errors.Is finds.

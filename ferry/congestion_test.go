@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/congestion"
+	"github.com/goferry/goferry/internal/base/congestion"
 )
 
 func TestTimeoutNamesWhatTheCallWaitsFor(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // brittle is an error that cannot be examined.

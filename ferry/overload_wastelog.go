@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goferry/goferry/internal/pipeline/logkey"
+	"github.com/goferry/goferry/internal/base/logkey"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
 )
 
 func TestOnlyThePartsOfABatchKnowWhyItWasSplit(t *testing.T) {

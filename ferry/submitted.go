@@ -3,7 +3,7 @@ package ferry
 import (
 	"slices"
 
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // This file tells a fold how the inputs of its batch were submitted: see projected/DESIGN.md#order-after-a-lost-reply.

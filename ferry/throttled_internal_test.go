@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 func TestThrottlingOnlyDelays_CloseLeavesNoTimer(t *testing.T) {

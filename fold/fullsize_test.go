@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/fullsize"
+	"github.com/goferry/goferry/internal/suites/fullsize"
 )
 
 // remoteStock returns takeStock for a warehouse behind the network of run. Its requests hold mu, because a Warehouse has no lock.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/goferry/goferry/internal/pipeline/blame"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
-	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/internal/base/blame"
+	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/base/landed"
 )
 
 // This file keeps an attempt from applying an input behind a later one of its call. lost.go has the results that it keeps for

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // readReports records what a call reports about its reads. A fold needs none of the other methods.

@@ -1,6 +1,6 @@
 package fold
 
-import "github.com/goferry/goferry/internal/pipeline/landed"
+import "github.com/goferry/goferry/internal/base/landed"
 
 // stepper returns the function that applies the call's batch in place of stepAll, or nil. A single input has no other that
 // it could disturb.

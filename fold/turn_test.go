@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // A turn is kept after a conflict, for the retry. If no retry follows, the other writers must not wait for it.

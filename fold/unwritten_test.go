@@ -9,8 +9,8 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/blame"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/blame"
+	"github.com/goferry/goferry/internal/base/callctx"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -4,9 +4,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/goferry/goferry/internal/pipeline/deepcopy"
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
-	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/internal/base/deepcopy"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
+	"github.com/goferry/goferry/internal/base/landed"
 )
 
 // This file gives a batch the results of single inputs, even if the step changes its state in place. A flat state does not

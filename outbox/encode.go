@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/blame"
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/blame"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // A commit encodes the outbox and the rest of a [storedRecord] separately, and joins the two. So it learns the size of the

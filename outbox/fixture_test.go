@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 

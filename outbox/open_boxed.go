@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
-	"github.com/goferry/goferry/internal/pipeline/deepcopy"
+	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/base/deepcopy"
 )
 
 // This file lets all outboxes share one instantiation of the ferry: see outbox/DESIGN.md#compile-time.

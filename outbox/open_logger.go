@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // This file takes [Options].Logger to the pipeline and to the engine. Both may serve several outboxes, so the logger travels

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/stack"
+	"github.com/goferry/goferry/internal/base/stack"
 	"github.com/goferry/goferry/outbox"
 )
 

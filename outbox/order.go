@@ -3,8 +3,8 @@ package outbox
 import (
 	"strconv"
 
-	"github.com/goferry/goferry/internal/pipeline/deepcopy"
-	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/internal/base/deepcopy"
+	"github.com/goferry/goferry/internal/base/landed"
 )
 
 // A rejected input has no row, so a call that meets it again would decide it behind the inputs that followed it. This file has

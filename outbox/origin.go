@@ -3,7 +3,7 @@ package outbox
 import (
 	"reflect"
 
-	"github.com/goferry/goferry/internal/pipeline/deepcopy"
+	"github.com/goferry/goferry/internal/base/deepcopy"
 )
 
 // origin says where the state of a record came from, so that it can be had again after a step has changed it in place.

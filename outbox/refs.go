@@ -9,7 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/deepcopy"
+	"github.com/goferry/goferry/internal/base/deepcopy"
 )
 
 // NewWithRefs is [New] for a step that reads earlier rows of its key, as a refund reads its payment. What the rows

@@ -9,7 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/blame"
+	"github.com/goferry/goferry/internal/base/blame"
 )
 
 // errChangedSince makes the fold read again, because what could not be decoded has been repaired or removed.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/pipeline/enginecall"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/enginecall"
+	"github.com/goferry/goferry/internal/store/rowstore"
 	"github.com/goferry/goferry/outbox/internal/expiry"
 	"github.com/goferry/goferry/outbox/internal/paging"
 )

@@ -3,7 +3,7 @@ package outbox_test
 import (
 	"testing"
 
-	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 

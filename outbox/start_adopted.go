@@ -5,7 +5,7 @@ import (
 	"errors"
 	"reflect"
 
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // This file keeps the keys of a table that is older than its outbox from starting at zero.

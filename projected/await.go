@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/entryread"
+	"github.com/goferry/goferry/internal/store/entryread"
 	"github.com/goferry/goferry/schedule"
 )
 

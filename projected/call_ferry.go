@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
-	"github.com/goferry/goferry/internal/pipeline/redact"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/base/redact"
+	"github.com/goferry/goferry/internal/base/unshare"
 	"github.com/goferry/goferry/schedule"
 )
 

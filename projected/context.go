@@ -3,8 +3,8 @@ package projected
 import (
 	"context"
 
-	"github.com/goferry/goferry/internal/pipeline/callctx"
-	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/base/pace"
 )
 
 // sweepValues is what a sweeper passes to this package's views. It travels in the context, because the

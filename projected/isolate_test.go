@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/base/fair"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/redact"
+	"github.com/goferry/goferry/internal/base/redact"
 )
 
 // Redact returns the text of a view's error on one line, without the driver messages that may quote

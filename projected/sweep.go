@@ -50,8 +50,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/fair"
-	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/base/fair"
+	"github.com/goferry/goferry/internal/base/pace"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/base/fair"
 )
 
 // If a visit for a service's subscription has been queued for long, it needs extra store calls before it can call the

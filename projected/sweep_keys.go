@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
-	"github.com/goferry/goferry/internal/pipeline/fair"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/base/fair"
+	"github.com/goferry/goferry/internal/base/unshare"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/base/operator"
 )
 
 // The backoff of a key is in the sweeper's memory, and an operator can reach only the store. So a sweeper polls

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/base/fair"
 )
 
 // With [Sweeper].Isolate, a visit that takes much longer than is typical is slow, and stops counting towards

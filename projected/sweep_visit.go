@@ -8,7 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/base/fair"
 )
 
 // visitResult is what the sweep needs to know about a visit in order to schedule the key's next one.

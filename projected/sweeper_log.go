@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/logkey"
-	"github.com/goferry/goferry/internal/pipeline/redact"
-	"github.com/goferry/goferry/internal/pipeline/sweeplog"
-	"github.com/goferry/goferry/internal/stable/stack"
+	"github.com/goferry/goferry/internal/base/logkey"
+	"github.com/goferry/goferry/internal/base/redact"
+	"github.com/goferry/goferry/internal/base/stack"
+	"github.com/goferry/goferry/internal/base/sweeplog"
 )
 
 // LogTo sets OnVisit and OnRound to functions that write to log. They log what each visit left

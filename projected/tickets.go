@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/unshare"
 )
 
 // maxVisitWait is how long a [Provided.Call] waits at most for a sweeper's visit to its key. It equals the time that

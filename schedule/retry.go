@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // Retry runs op until it succeeds, s ends, or ctx ends, and returns what the last run returned.

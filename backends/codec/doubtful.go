@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // This file checks the values of doubtful types: those of which encoding/json loses some values and keeps others.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"sync"
 
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // An inspection goes through a value as encoding/json does, and returns an error for the first part that would not be

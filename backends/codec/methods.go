@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // This file has the rules for types that marshal themselves. Their methods are trusted, unless encoding/json would

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // withoutPayload returns err, an error of decoding a t, without the stored data that encoding/json quotes if a value

@@ -17,7 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // These types compile with every release of Go, but Go 1.27 calls more of their methods.

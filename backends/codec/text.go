@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // encoding/json writes U+FFFD in place of bytes that are not UTF-8, and reports no error. Up to Go 1.26 it writes that

@@ -2,7 +2,7 @@ package durable_test
 
 import (
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // The engines are compiled against package bundled. If a copy differed, the stores would miss their methods in silence.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
-	"github.com/goferry/goferry/internal/pipeline/blame"
-	"github.com/goferry/goferry/internal/pipeline/enginecall"
+	"github.com/goferry/goferry/internal/base/blame"
+	"github.com/goferry/goferry/internal/store/enginecall"
 )
 
 // This file has the steps that the record stores and the log store share around each call to their engine. An operation

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/base/hint"
 )
 
 // Find returns the rows of key that have one of these IDs. It sees every write that had returned before it

@@ -5,7 +5,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
-	"github.com/goferry/goferry/internal/pipeline/badinput"
+	"github.com/goferry/goferry/internal/base/badinput"
 )
 
 // This file decides whether an input is to blame for a commit that is too large: see failure.IsBadInput.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // moveOrRepair runs a transactional view in a transaction of engine.

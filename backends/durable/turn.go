@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // readInTurn reads a key by calling the function read. That function saves its result in its caller's variables, and

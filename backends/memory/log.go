@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/unshare"
 )
 
 var _ backends.LogStore[string, int, string, int] = (*LogStore[string, int, string, int])(nil)

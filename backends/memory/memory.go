@@ -32,7 +32,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/compare"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/unshare"
 )
 
 var _ backends.ViewStore[string, int] = (*Store[string, int, int])(nil)

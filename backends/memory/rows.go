@@ -8,8 +8,8 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/internal/compare"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/base/unshare"
 )
 
 var _ backends.RowStore[string, int, string, int] = (*RowStore[string, int, string, int])(nil)

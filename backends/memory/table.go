@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/unshare"
 )
 
 var errUnfindable = fmt.Errorf("%w: the key is not equal to itself, so no read could find it", backends.ErrInvalid)

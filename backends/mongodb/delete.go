@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // DeleteLog deletes a short log in one transaction, which it shares with other keys.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/bundled"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 var _ durable.SummaryLister = engine{}

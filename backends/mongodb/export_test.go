@@ -6,7 +6,7 @@ import (
 
 	"go.mongodb.org/mongo-driver/v2/mongo/writeconcern"
 
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 // UseW1 makes d acknowledge transactions that only the primary has.

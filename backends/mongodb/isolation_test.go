@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/mongodb"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/isolation"
+	"github.com/goferry/goferry/internal/suites/isolation"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 

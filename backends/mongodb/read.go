@@ -11,8 +11,8 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/bundled"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 // readRequest says what a caller needs of one partition. If only p is set, the caller needs only the time of a snapshot.

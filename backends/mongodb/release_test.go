@@ -11,7 +11,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 )
 
 const errFunds goferry.Rejection = "insufficient funds"

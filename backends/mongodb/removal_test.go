@@ -16,8 +16,8 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/store/bundled"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 )
 
 // requests returns the number of commands that h has sent.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // RemoveUnchanged implements [rowstore.Remover]. Like every write of rows, it uses one transaction per key, which stays on

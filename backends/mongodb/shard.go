@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 

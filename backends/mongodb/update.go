@@ -10,7 +10,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/mongo"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 // logFunc changes one log in a transaction. It updates l, which is the log as the transaction sees it, and adds the

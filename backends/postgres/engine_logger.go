@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // This file lets each outbox have the warnings that its own requests cause, although outboxes share a DB.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/fullsize"
+	"github.com/goferry/goferry/internal/suites/fullsize"
 	"github.com/goferry/goferry/outbox"
 )
 

@@ -3,7 +3,7 @@ package postgres
 import (
 	"github.com/jackc/pgx/v5"
 
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
 )
 
 // checkWitnessesSQL finds the commits that depend on data which a failover or restore may have lost. A commit names

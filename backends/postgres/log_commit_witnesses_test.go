@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
 )
 
 func witnessing(ctx context.Context, witnesses ...*hint.Witness) context.Context {

@@ -14,8 +14,8 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/store/bundled"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 )
 
 // wantLogs checks the number of rows in the table log, and that no other table has a row without its log.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 var _ bundled.Seeker = engine{}

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends/postgres"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 )
 
 // Each query mode runs with other settings that a user may have. TestPooler covers the modes behind a pooler.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 )
 
 func TestServiceCalls(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/internal/testenv/released"
 	"github.com/goferry/goferry/outbox"
 )

@@ -20,10 +20,10 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/outboxtest"
-	"github.com/goferry/goferry/internal/stable/hint"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/store/bundled"
+	"github.com/goferry/goferry/internal/store/rowstore"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 )
 
 // plan is a node of an executed plan.

@@ -3,7 +3,7 @@ package postgres
 import (
 	"context"
 
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 var _ rowstore.Pager = engine{}

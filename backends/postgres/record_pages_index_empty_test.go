@@ -10,7 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 )
 
 // startReport holds a snapshot until the test ends, so that no concurrent build can finish.

@@ -16,7 +16,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 )
 
 const builtIndex = "CREATE INDEX view_row_order ON goferry.view_row USING btree (kind, key, seq) WHERE (seq > 0)"

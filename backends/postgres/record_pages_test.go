@@ -10,8 +10,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/outboxtest"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 )
 
 var everyRow = rowstore.Range{From: 1, To: math.MaxInt64}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 // rowTable is where the rows of records are: in the bundled table view_row, or in a [userTable]. It has the statements that

@@ -13,7 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 	"github.com/goferry/goferry/projected"
 )

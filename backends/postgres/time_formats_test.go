@@ -15,7 +15,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 )
 
 // textModes are the query modes in which arguments and results travel as text.

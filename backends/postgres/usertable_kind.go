@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres/internal/columns"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // Two stored facts keep a kind of [OpenTable] from being taken for a bundled one (outbox/DESIGN.md#claim-and-tag).

@@ -12,8 +12,8 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/postgres/internal/conns"
 	"github.com/goferry/goferry/backends/postgres/internal/pgerr"
-	"github.com/goferry/goferry/internal/stable/hint"
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 // This file keeps one locked row from stopping a whole key.

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/goferry/goferry/internal/stable/stack"
+	"github.com/goferry/goferry/internal/base/stack"
 	"github.com/goferry/goferry/schedule"
 )
 

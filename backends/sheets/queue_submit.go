@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
-	"github.com/goferry/goferry/internal/stable/congestion"
+	"github.com/goferry/goferry/internal/base/congestion"
 	"github.com/goferry/goferry/projected"
 )
 

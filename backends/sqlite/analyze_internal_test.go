@@ -11,7 +11,7 @@ import (
 	sqlite3 "modernc.org/sqlite"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // fillAllTables gives every index some rows, so that ANALYZE stores samples of it.

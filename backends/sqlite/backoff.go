@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/base/operator"
 )
 
 // markRow is a checkpoint as markColumns selects it. The fields have the types that the driver returns, because

@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/sqlite"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/isolation"
+	"github.com/goferry/goferry/internal/suites/isolation"
 	"github.com/goferry/goferry/schedule"
 )
 

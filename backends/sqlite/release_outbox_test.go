@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends/sqlite"
-	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/sqlite"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 )
 
 // dumpOf returns what the shell's .dump has printed for the file of a release. The fixture adds two pragmas to that.

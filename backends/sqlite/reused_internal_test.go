@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/share"
 	"github.com/goferry/goferry/internal/testenv/reused"
 )
 

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 var _ rowstore.Pager = engine{}

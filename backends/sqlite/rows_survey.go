@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 var _ rowstore.Surveyor = engine{}

@@ -1,6 +1,6 @@
 package sqlite
 
-import "github.com/goferry/goferry/internal/bundled"
+import "github.com/goferry/goferry/internal/store/bundled"
 
 var _ bundled.Seeker = engine{}
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
-	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 )
 
 var rowLimit = flag.Int("row-limit", 100_000, "the limit of TestAtTheLimit in `bytes`; that of SQLite is 1000000000")

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 )
 
 func TestStatesView(t *testing.T) {

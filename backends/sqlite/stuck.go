@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/stable/hint"
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 var errViewTooSlow = fmt.Errorf("the view has exceeded its time (see Config.ViewTimeout): %w", context.DeadlineExceeded)

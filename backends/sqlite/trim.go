@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // entriesPerPage is how many entries are trimmed or deleted in one transaction, so that other writes need

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/fullsize"
+	"github.com/goferry/goferry/internal/suites/fullsize"
 )
 
 // remoteBucket is a bucket behind the network of a run.

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/goferry/goferry/internal/fullsize"
+	"github.com/goferry/goferry/internal/suites/fullsize"
 	"github.com/goferry/goferry/outbox"
 )
 

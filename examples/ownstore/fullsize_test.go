@@ -6,7 +6,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/fullsize"
+	"github.com/goferry/goferry/internal/suites/fullsize"
 )
 
 func TestAtFullSize(t *testing.T) {

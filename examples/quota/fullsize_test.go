@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/goferry/goferry/internal/fullsize"
+	"github.com/goferry/goferry/internal/suites/fullsize"
 )
 
 // Each row takes a request of its own, so the rows of a full batch alone use up the quota of several seconds.

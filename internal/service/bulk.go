@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/base/fair"
 )
 
 const (

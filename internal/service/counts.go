@@ -3,7 +3,7 @@ package service
 import (
 	"sync/atomic"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // commandCounts counts the results that callers have received, for [Pipeline].Commands.

@@ -13,11 +13,11 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/memengine"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/erase"
+	"github.com/goferry/goferry/internal/service/memengine"
 	"github.com/goferry/goferry/internal/service/route"
-	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 var (

@@ -12,10 +12,10 @@ import (
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/deepcopy"
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
-	"github.com/goferry/goferry/internal/pipeline/lanedefaults"
+	"github.com/goferry/goferry/internal/base/deepcopy"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/schedule"
 )
 

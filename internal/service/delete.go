@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/unshare"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // Deleted is the rejection that a deleted key stores when a message, a routed command or a reply reaches it. It is also

@@ -8,7 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/schedule"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/goferry/goferry/internal/service/erase"
 	"github.com/goferry/goferry/internal/service/facts"
-	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 // factsOf returns the namespace in which the named service, on the same database, keeps its facts (see package facts)

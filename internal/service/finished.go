@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // This file decides which keys retention removes, if Definition.Finished is set: the keys that are finished,

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // followPageSize is the number of rows that Follow reads at once.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/deepcopy"
+	"github.com/goferry/goferry/internal/base/deepcopy"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/heads"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // This file saves a commit three kinds of work: see internal/service/DESIGN.md#caches-and-hints.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/base/hint"
 	"github.com/goferry/goferry/internal/service"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // reads returns how many reads the batches of one deposit to key make.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/projected"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"iter"
 
-	"github.com/goferry/goferry/internal/pipeline/unshare"
-	"github.com/goferry/goferry/internal/stable/listing"
+	"github.com/goferry/goferry/internal/base/unshare"
+	"github.com/goferry/goferry/internal/service/listing"
 )
 
 // Keys yields every key that has entries and is not deleted, in no particular order. It stops after an error.

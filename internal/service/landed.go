@@ -3,8 +3,8 @@ package service
 import (
 	"strings"
 
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/logproof"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/store/logproof"
 )
 
 // landedRequests is the landed.Proof of the fold. With it, a request that has failed without an entry is not decided again

@@ -6,9 +6,9 @@ import (
 	"reflect"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/badinput"
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/badinput"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // This file decides which values may be stored. A value that is too large or too deeply nested must fail before its

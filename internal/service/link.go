@@ -3,7 +3,7 @@ package service
 import (
 	"sync/atomic"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // link keeps a request of SubmitAll from being stored without its predecessors, the earlier requests of its key.

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/base/hint"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/relay"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 func TestAMessageIsAppliedOrCompensatedWithoutAScan(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // Metadata is a small map of strings, such as a user or a trace ID, that is stored with an entry. The messages,

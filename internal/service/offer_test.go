@@ -10,7 +10,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/base/operator"
 	"github.com/goferry/goferry/internal/service"
 	"github.com/goferry/goferry/schedule"
 )

@@ -3,7 +3,7 @@ package service
 import (
 	"context"
 
-	"github.com/goferry/goferry/internal/pipeline/paniclog"
+	"github.com/goferry/goferry/internal/base/paniclog"
 )
 
 // batchFunc is the function that the lanes call for each batch.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/unshare"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // openTrimmed returns a bank whose key "a" has the IDs "0" to "5", of which the first two are trimmed.

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // A rebuild computes a state from the events of a log. It is needed if the stored state has another Definition.Version,

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
-	"github.com/goferry/goferry/internal/stable/admin"
+	"github.com/goferry/goferry/internal/base/unshare"
+	"github.com/goferry/goferry/internal/service/admin"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // This file has an operator's remedies for a view that is blocked or no longer needed. They change only what is in

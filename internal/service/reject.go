@@ -6,12 +6,12 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/unshare"
+	"github.com/goferry/goferry/internal/base/unshare"
+	"github.com/goferry/goferry/internal/service/admin"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/erase"
 	"github.com/goferry/goferry/internal/service/route"
-	"github.com/goferry/goferry/internal/stable/admin"
-	"github.com/goferry/goferry/internal/stable/erase"
-	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/internal/service/stuck"
 )
 
 // RejectMessages rejects the undelivered messages of the entry of key at offset, on behalf of their destinations.

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/base/pace"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/erase"
 	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/retention"
-	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // Package retention does the work of trimming entries and forgetting IDs, but knows nothing of states. This file

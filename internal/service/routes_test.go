@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/erase"
 	"github.com/goferry/goferry/internal/service/facts"
-	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 // wholeHistory is the start of a view that gets all entries.

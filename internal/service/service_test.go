@@ -8,8 +8,8 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/schedule"
 )
 

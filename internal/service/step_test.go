@@ -13,8 +13,8 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 func TestAnAcceptedCommandIsStoredWithItsEventsAndTheState(t *testing.T) {

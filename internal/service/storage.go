@@ -12,8 +12,8 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/memengine"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 const noLongerRegistered = "is no longer registered"

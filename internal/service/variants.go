@@ -10,9 +10,9 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/deepcopy"
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/deepcopy"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // Variants encodes and decodes the commands or the events of a service. If their type is an interface, each concrete

@@ -9,9 +9,9 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // twin is another variant with the JSON of a [change].

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/logkey"
+	"github.com/goferry/goferry/internal/base/logkey"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // This file handles keys whose state was stored by a build with another Definition.Version: see

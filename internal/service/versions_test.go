@@ -12,8 +12,8 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // doubling gives the service a version in which every event counts twice.

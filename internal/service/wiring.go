@@ -7,9 +7,9 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/fair"
-	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/internal/base/fair"
+	"github.com/goferry/goferry/internal/base/landed"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/projected"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // hasZeroState reports whether cur has the state of a key without events. Once that state has been stored, it need not

@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/service/memengine"
 	"github.com/goferry/goferry/observe/otelferry"
 )
 

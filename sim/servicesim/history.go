@@ -13,8 +13,8 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/memengine"
 	"github.com/goferry/goferry/sim/internal/picture"
 )
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/deepcopy"
-	"github.com/goferry/goferry/internal/stable/stack"
+	"github.com/goferry/goferry/internal/base/deepcopy"
+	"github.com/goferry/goferry/internal/base/stack"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // law is an invariant, and the likely mistake if it is broken. One mistake may break several, so the

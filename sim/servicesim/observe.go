@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/faults"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/sim/internal/picture"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/sim/internal/picture"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry"
-	"github.com/goferry/goferry/internal/stable/stack"
+	"github.com/goferry/goferry/internal/base/stack"
 )
 
 // backgroundErrors is the log of a simulated process. Deliveries and views have no caller, so their

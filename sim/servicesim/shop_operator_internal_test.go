@@ -9,10 +9,10 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/operator"
-	"github.com/goferry/goferry/internal/stable/admin"
-	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/internal/base/operator"
+	"github.com/goferry/goferry/internal/service/admin"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/erase"
 	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/sim/internal/picture"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // payment is what the events of both services say about one reference.

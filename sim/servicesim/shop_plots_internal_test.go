@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/backends/faults"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // A rare event needs five or more particular steps in order, which random steps almost never supply. So most

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // A rareEvent is a situation in which one wrong line of the library can lose money or pay twice. It counts only if

@@ -11,11 +11,11 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/erase"
 	"github.com/goferry/goferry/internal/service/facts"
 	"github.com/goferry/goferry/internal/service/route"
-	"github.com/goferry/goferry/internal/stable/erase"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // sightings counts the rare events of one history.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // The tape is the oracle's own copy of every commit. Trims and removals do not change it. A key that

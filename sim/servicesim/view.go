@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
-	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // readModel is the result of Kit.View, which all processes share.

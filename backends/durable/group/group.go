@@ -8,7 +8,7 @@ package group
 import (
 	"context"
 
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 // ErrClosed is the error of an operation that was not run, because its group was closed.

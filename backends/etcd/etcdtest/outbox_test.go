@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goferry/goferry/internal/ordertest"
-	"github.com/goferry/goferry/internal/outboxtest"
+	"github.com/goferry/goferry/internal/suites/ordertest"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 

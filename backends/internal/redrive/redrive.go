@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/operator"
-	"github.com/goferry/goferry/internal/pipeline/undecoded"
+	"github.com/goferry/goferry/internal/base/operator"
+	"github.com/goferry/goferry/internal/store/undecoded"
 )
 
 // Plan returns the move that an operator has asked for, or nil if there is nothing to do.

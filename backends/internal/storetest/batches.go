@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/stable/share"
+	"github.com/goferry/goferry/internal/store/share"
 )
 
 // atOnce is how many writes of a sort come at once in Batches.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // Statements are those of an engine, which a test can break. They have names or are told apart by

@@ -13,8 +13,8 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/store/bundled"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )

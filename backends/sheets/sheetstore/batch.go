@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/settle"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/stable/congestion"
+	"github.com/goferry/goferry/internal/base/congestion"
 )
 
 // lane groups the operations that share requests. Reads have their own, so that they go on while

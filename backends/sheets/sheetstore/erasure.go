@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
 )
 
 // removeBefore removes the rows of a service that precede tombstones, which are given by origin. Later

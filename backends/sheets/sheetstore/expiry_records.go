@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 var _ rowstore.TableReader = engine{}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // A removal reads its rows again, compares them, and deletes them at the versions that it has read. That alone is not safe. Every

@@ -3,7 +3,7 @@ package sheetstore
 import (
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // groupByRecord returns the rows of each record in their order. The record of the first row comes first.

@@ -18,7 +18,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/internal/ecma"
 	"github.com/goferry/goferry/backends/sheets/internal/settle"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/stable/congestion"
+	"github.com/goferry/goferry/internal/base/congestion"
 	"github.com/goferry/goferry/schedule"
 )
 

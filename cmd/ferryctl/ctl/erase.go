@@ -12,9 +12,9 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/admin"
-	"github.com/goferry/goferry/internal/stable/erase"
-	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/internal/service/admin"
+	"github.com/goferry/goferry/internal/service/erase"
+	"github.com/goferry/goferry/internal/service/stuck"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/urfave/cli/v3"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/listing"
+	"github.com/goferry/goferry/internal/service/listing"
 )
 
 func listCommands() []*cli.Command {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/internal/service/stuck"
 )
 
 func reject(ctx context.Context, s *session) error {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/internal/service/stuck"
 )
 
 // checkRemade rejects a -remake that names no view of the source's logs, or that could apply commands twice.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/admin"
+	"github.com/goferry/goferry/internal/service/admin"
 )
 
 // retentionJSON is what status prints about the retention of one service.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/admin"
-	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/internal/service/admin"
+	"github.com/goferry/goferry/internal/service/stuck"
 )
 
 func retryCommands() []*cli.Command {

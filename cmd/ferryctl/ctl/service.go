@@ -9,9 +9,9 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/admin"
-	"github.com/goferry/goferry/internal/stable/erase"
-	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/internal/service/admin"
+	"github.com/goferry/goferry/internal/service/erase"
+	"github.com/goferry/goferry/internal/service/stuck"
 )
 
 // retentionKind is the namespace in which the retention of all services keeps its progress.

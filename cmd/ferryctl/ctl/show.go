@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/internal/service/stuck"
 )
 
 // showJSON is what show -json prints. That of timers has no state and no entries.

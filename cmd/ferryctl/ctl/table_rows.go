@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // readLatestRows returns the last limit rows of key, or all if limit is 0. It fetches no others if the store has pages.

@@ -13,8 +13,8 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/memengine"
 )
 
 // Law Deletion: a lost reply or a late write neither fails a deletion nor repeats it.

@@ -17,7 +17,7 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/service/memengine"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )

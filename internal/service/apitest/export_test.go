@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/goferry/goferry"
-	"github.com/goferry/goferry/internal/envelope"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/introspect"
 	"github.com/goferry/goferry/internal/service/relay"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/codec"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // fixture is released data: never edit it. A later format gets a file of its own.

@@ -9,8 +9,8 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/gathertest"
 	"github.com/goferry/goferry/internal/service"
+	"github.com/goferry/goferry/internal/suites/gathertest"
 )
 
 // ownDB stands for a user's database. Its engines have none of the optional interfaces.

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/isolation"
+	"github.com/goferry/goferry/internal/suites/isolation"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )

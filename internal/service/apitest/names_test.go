@@ -9,10 +9,10 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/base/operator"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/erase"
 	"github.com/goferry/goferry/internal/service/retention"
-	"github.com/goferry/goferry/internal/stable/erase"
 )
 
 // A build that generates another ID applies a redelivered command twice, and one that uses another

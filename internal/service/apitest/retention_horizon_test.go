@@ -10,9 +10,9 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/memengine"
-	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/erase"
+	"github.com/goferry/goferry/internal/service/memengine"
 )
 
 func brokenIf(broken bool) error {

@@ -16,9 +16,9 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/memengine"
-	"github.com/goferry/goferry/internal/stable/erase"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/erase"
+	"github.com/goferry/goferry/internal/service/memengine"
 )
 
 func retaining[S, C, E any](d goferry.Definition[S, C, E]) goferry.Definition[S, C, E] {

@@ -14,8 +14,8 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/service/stuck"
 	"github.com/goferry/goferry/projected"
 )
 

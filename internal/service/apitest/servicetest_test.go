@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry"
-	"github.com/goferry/goferry/internal/servicetest"
+	"github.com/goferry/goferry/internal/suites/servicetest"
 )
 
 // Laws StartTime, OrderedBulkInput, SharedDeliveries, ExpectedOffset, InheritedMetadata, Deletion, DeletionLosesNoWork,
-// IncompleteViews, Lookup, PagesOfKeys and SlowClocks: the cases are in internal/servicetest, and every database runs
+// IncompleteViews, Lookup, PagesOfKeys and SlowClocks: the cases are in internal/suites/servicetest, and every database runs
 // them.
 func TestServiceCalls(t *testing.T) {
 	t.Parallel()

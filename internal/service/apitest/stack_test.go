@@ -12,7 +12,7 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/service/memengine"
 )
 
 // stackUse describes the stack of a goroutine, in bytes. Both fields are exact to about one frame of descend.

@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // byInitials sums deposits by the first three bytes of a name, which may end in the middle of a character.

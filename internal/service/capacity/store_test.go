@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
-	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/service/memengine"
 )
 
 // tick is the resolution of a scene. Each step of the virtual clock costs time in proportion to the pending timers, so

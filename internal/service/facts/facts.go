@@ -19,7 +19,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // These are the keys of the facts.

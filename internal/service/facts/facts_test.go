@@ -13,9 +13,9 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/memengine"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/facts"
+	"github.com/goferry/goferry/internal/service/memengine"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

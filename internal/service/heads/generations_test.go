@@ -6,8 +6,8 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/lastwrite"
+	"github.com/goferry/goferry/internal/base/lastwrite"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // maxHead is the size of the largest head that is cached.

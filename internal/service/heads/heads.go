@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/lastwrite"
+	"github.com/goferry/goferry/internal/base/lastwrite"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 const (

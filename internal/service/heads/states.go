@@ -1,6 +1,6 @@
 package heads
 
-import "github.com/goferry/goferry/internal/envelope"
+import "github.com/goferry/goferry/internal/service/envelope"
 
 const (
 	// maxStateBytes bounds the total size of the decoded states in each generation of a [Cache]. Decoded states have a

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/base/operator"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // owner says which process is believed to deliver a key. The package comment has the transitions.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/base/fair"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/projected"
 )
 

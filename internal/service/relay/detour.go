@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 const (

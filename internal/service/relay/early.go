@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/base/fair"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // A delivery that has waited in the sweeper's queue needs more store calls than a prompt one: it rewrites the

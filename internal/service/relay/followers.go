@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // signalled takes a signal from a reader's channel, and reports whether there was one.

@@ -1,6 +1,6 @@
 package relay
 
-import "github.com/goferry/goferry/internal/envelope"
+import "github.com/goferry/goferry/internal/service/envelope"
 
 const (
 	// maxHandedBytes limits the size of the committed entries that a relay keeps in memory.

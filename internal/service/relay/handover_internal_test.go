@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // rowOfSize returns one row that counts as so many bytes.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // LeaseTime is how long a delivery may rely on a checkpoint that it has read. Retention waits for

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // Letter is a message, a routed command or a reply on its way.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/base/operator"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // The owner of a key delivers it until the view has caught up. If other processes write the key faster than the

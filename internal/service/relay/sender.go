@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 const (

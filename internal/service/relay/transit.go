@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/base/fair"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/projected"
 )
 

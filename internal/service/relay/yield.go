@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/fair"
+	"github.com/goferry/goferry/internal/base/fair"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // A store that is short of capacity serves each kind of work in proportion to its calls in flight. Commands have a few

@@ -5,7 +5,7 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 const (

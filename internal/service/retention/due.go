@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // keepIDs is the cutoff for IDs under a policy that never forgets them.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 func TestAKeyIsRemovedWhenItsLastIDHasExpired(t *testing.T) {

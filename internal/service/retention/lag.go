@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 )
 
 // warningInterval is how often a pass that is behind logs that.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/base/pace"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/retention"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/fair"
-	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/base/fair"
+	"github.com/goferry/goferry/internal/base/pace"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/base/pace"
 	"github.com/goferry/goferry/schedule"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/pace"
-	"github.com/goferry/goferry/internal/stable/stack"
+	"github.com/goferry/goferry/internal/base/pace"
+	"github.com/goferry/goferry/internal/base/stack"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/schedule"
 )
 

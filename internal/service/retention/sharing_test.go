@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/pipeline/pace"
+	"github.com/goferry/goferry/internal/base/pace"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // sharing makes p treat its engine as one that groups calls, at this rate.

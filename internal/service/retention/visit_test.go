@@ -12,8 +12,8 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/bundled"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 type ages = []time.Duration

@@ -5,9 +5,9 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/relay"
-	"github.com/goferry/goferry/internal/stable/hint"
 )
 
 // appendRequest asks to append an entry without events to the log of key. The entry is either a timer, for a log of the

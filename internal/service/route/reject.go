@@ -9,11 +9,11 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/envelope"
-	"github.com/goferry/goferry/internal/pipeline/operator"
+	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/base/operator"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/relay"
-	"github.com/goferry/goferry/internal/stable/hint"
-	"github.com/goferry/goferry/internal/stable/stuck"
+	"github.com/goferry/goferry/internal/service/stuck"
 	"github.com/goferry/goferry/projected"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/envelope"
+	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/internal/service/route"
 	"github.com/goferry/goferry/projected"

@@ -3,8 +3,8 @@ package expiry
 import (
 	"context"
 
-	"github.com/goferry/goferry/internal/pipeline/enginecall"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/enginecall"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // take adds rows of one key to the batch, up to the first that is not old, and returns their number. Unless it has taken

@@ -3,7 +3,7 @@ package expiry
 import (
 	"context"
 
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // bodyReplacer is a [rowstore.Remover] that rewrites many records in one transaction, and then pauses for other writers.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/enginecall"
+	"github.com/goferry/goferry/internal/store/enginecall"
 )
 
 const (

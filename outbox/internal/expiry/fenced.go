@@ -8,8 +8,8 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/enginecall"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/enginecall"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // maxConflicts is how often in a row a removal may lose its fence, before the run goes on to the next key.

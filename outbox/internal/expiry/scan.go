@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/pipeline/enginecall"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/enginecall"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // byTables reads all records and rows at once. It needs no random start, because a key without old rows costs nothing, and

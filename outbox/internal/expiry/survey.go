@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // survey is a run whose keys share their reads, unless they have old rows. If a shared read fails, its keys are read one

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // byWholeKeys reads each key's record and all its rows at once.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/pipeline/enginecall"
-	"github.com/goferry/goferry/internal/stable/rowstore"
+	"github.com/goferry/goferry/internal/store/enginecall"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // OfEngine returns a page of the rows of engine, and the cursor of the next page, or "" if there is none.

@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/fullsize"
+	"github.com/goferry/goferry/internal/suites/fullsize"
 	"github.com/goferry/goferry/projected"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/goferry/goferry/failure"
-	"github.com/goferry/goferry/internal/stable/stack"
+	"github.com/goferry/goferry/internal/base/stack"
 )
 
 // The laws of contents. The user's Invariant says that one of them is broken, and the last write says which.

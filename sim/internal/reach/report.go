@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/goferry/goferry/internal/stable/stack"
+	"github.com/goferry/goferry/internal/base/stack"
 	"github.com/goferry/goferry/sim/internal/kit"
 	"github.com/goferry/goferry/sim/internal/snapshot"
 )

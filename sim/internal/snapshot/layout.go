@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/goferry/goferry/internal/pipeline/jsonvalue"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // layout says what a snapshot records of a type.

@@ -3,7 +3,7 @@ package stepcheck
 import (
 	"slices"
 
-	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/internal/base/landed"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim/internal/kit"
 	"github.com/goferry/goferry/sim/internal/reach"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/internal/base/landed"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim/internal/stepcheck"
 )

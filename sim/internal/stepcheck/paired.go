@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/goferry/goferry/fold"
-	"github.com/goferry/goferry/internal/pipeline/landed"
+	"github.com/goferry/goferry/internal/base/landed"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"

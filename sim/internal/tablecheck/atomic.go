@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/pipeline/atomictable"
+	"github.com/goferry/goferry/internal/base/atomictable"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim/internal/kit"
 )

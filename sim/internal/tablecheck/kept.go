@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goferry/goferry/internal/stable/hint"
+	"github.com/goferry/goferry/internal/base/hint"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim/internal/kit"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/internal/bundled"
+	"github.com/goferry/goferry/internal/store/bundled"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/schedule"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
-	"github.com/goferry/goferry/internal/pipeline/callctx"
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 var errStore = errors.New("the store has failed")
