@@ -44,7 +44,7 @@ func TestGeneratedNames(t *testing.T) {
 		"request to reject all":     operator.RejectAll("reason"),
 		"request to reject":         operator.Reject("reason"),
 	}
-	golden, err := os.ReadFile("../../envelope/testdata/names.txt")
+	golden, err := os.ReadFile("../envelope/testdata/names.txt")
 	assert.Must(t, err)
 	assert.Equal(t, strings.Count(string(golden), "\n"), len(got))
 	for name, value := range got {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goferry/goferry/internal/base/hint"
+	"github.com/goferry/goferry/internal/store/bundled"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim/internal/kit"
 )
@@ -23,7 +23,7 @@ func (c tableChecks[Row]) checkKept(ctx context.Context, table outbox.Table[Row]
 	for n := range kit.KeptRounds {
 		key := keys[n%2]
 		watched := &lastToken[Row]{Table: table}
-		if _, err := write.Provide(watched).Call(ctx, key, []string{id(key, n)}); errors.Is(err, hint.ErrWrapped) {
+		if _, err := write.Provide(watched).Call(ctx, key, []string{id(key, n)}); errors.Is(err, bundled.ErrWrapped) {
 			return nil // That table's requests are goferry's own.
 		}
 
