@@ -3,10 +3,10 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270105123837-67140fb3cb63
-	github.com/goferry/goferry/backends/etcd v0.0.0-20270105121456-a87ec7ccda2d
-	github.com/goferry/goferry/backends/postgres v0.0.0-20270105123837-67140fb3cb63
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20270105123837-67140fb3cb63
+	github.com/goferry/goferry v0.0.0-20270105154400-cd9c35bcc135
+	github.com/goferry/goferry/backends/etcd v0.0.0-20270105154400-cd9c35bcc135
+	github.com/goferry/goferry/backends/postgres v0.0.0-20270105154400-cd9c35bcc135
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20270105154400-cd9c35bcc135
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/schollz/progressbar/v3 v3.19.1
@@ -30,7 +30,7 @@ require (
 	github.com/coreos/go-semver v0.3.1 // indirect
 	github.com/coreos/go-systemd/v22 v22.7.0 // indirect
 	github.com/dustin/go-humanize v1.1.0 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20270105082114-1422a103aefd
+	github.com/goferry/goferry/backends/mongodb v0.0.0-20270105154400-cd9c35bcc135
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/grpc-ecosystem/grpc-gateway/v2 v2.31.0 // indirect
