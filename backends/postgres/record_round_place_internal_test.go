@@ -12,8 +12,7 @@ func TestAPlaceKeepsCopiesOfItsKeyAndIDs(t *testing.T) {
 	var request reused.Request
 	read := recordRead{storeKey: storeKey{"test", request.String("ann")}, ids: []string{request.String("first")}}
 
-	p, _ := engine{}.newPlace(nil, read)
-	p.Leave()
+	p := engine{}.newPlace(nil, read)
 	request.End()
 
 	assert.Equal(t, p.read.key, "ann")

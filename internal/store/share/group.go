@@ -90,6 +90,7 @@ type member[T any] struct {
 	op     T
 	answer chan error
 	call   *call // guarded by Group.mu; nil while queued
+	left   bool  // guarded by Group.mu; the caller has stopped waiting
 }
 
 // call is a running batch. Until it has ended it counts in Group.running or, once it is replaced, in Group.slow.
@@ -226,6 +227,7 @@ func (g *Group[T]) abandon(m *member[T]) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
+	m.left = true
 	if m.call != nil {
 		m.call.callers--
 		if m.call.callers == 0 {
@@ -243,8 +245,8 @@ func (g *Group[T]) abandon(m *member[T]) {
 	}
 }
 
-// cancelled reports whether the context of m's caller has ended.
-func (m *member[T]) cancelled() bool { return m.ctx.Err() != nil }
+// cancelled reports whether m's caller has stopped waiting, or its context has ended.
+func (m *member[T]) cancelled() bool { return m.left || m.ctx.Err() != nil }
 
 // Close rejects the operations that no worker has taken, and waits for the calls that are running.
 // It may be called more than once.
