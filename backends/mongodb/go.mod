@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/mongodb
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270105154400-cd9c35bcc135
+	github.com/goferry/goferry v0.0.0-20270105160058-5a3a7b7d9a8a
 	go.mongodb.org/mongo-driver/v2 v2.11.0
 	golang.org/x/sync v0.25.0
 )
