@@ -19,7 +19,7 @@ type keptResult struct {
 	asReturned string
 }
 
-// Add holds a result. text must describe it anew each time, in a string that shares no memory with it.
+// Add holds a result. text must describe it again each time, in a string that shares no memory with it.
 func (k *Kept) Add(what string, text func() string) {
 	k.results = append(k.results, keptResult{what, text, readSafely(text)})
 }
