@@ -61,16 +61,19 @@ func (c *Cluster) AddLearner(ctx context.Context, admin *clientv3.Client) (endpo
 // Applied returns the index of the last log entry that a node has applied.
 func (c *Cluster) Applied(node int) uint64 { return c.nodes[node].Server.AppliedIndex() }
 
-// Detach makes a follower miss all messages of the other nodes until attach is called.
+// Detach makes a follower miss all messages of the other nodes until attach is called. Both ends are cut, because a node
+// still takes the single requests that the others send until their streams to it are open.
 func (c *Cluster) Detach(node int) (attach func()) {
 	server := c.nodes[node].Server
-	for _, member := range server.Cluster().Members() {
-		server.CutPeer(member.ID)
+	for _, other := range c.nodes {
+		server.CutPeer(other.Server.MemberID())
+		other.Server.CutPeer(server.MemberID())
 	}
 
 	return func() {
-		for _, member := range server.Cluster().Members() {
-			server.MendPeer(member.ID)
+		for _, other := range c.nodes {
+			server.MendPeer(other.Server.MemberID())
+			other.Server.MendPeer(server.MemberID())
 		}
 	}
 }
