@@ -2,6 +2,7 @@ package ferry_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -16,7 +17,7 @@ func TestOnlyThePartsOfABatchKnowWhyItWasSplit(t *testing.T) {
 	var knew []bool
 
 	call := func(ctx context.Context, _ int, inputs []int) ([]int, error) {
-		knew = append(knew, hint.SplitCause(ctx) == error(refusal))
+		knew = append(knew, errors.Is(hint.SplitCause(ctx), refusal))
 		if len(inputs) > 1 {
 			return nil, refusal
 		}
