@@ -136,6 +136,9 @@ func TestInTxSlowView(t *testing.T) {
 		if err != nil || outcomes[0].Status != projected.Committed {
 			t.Errorf("got %+v, %v, want it committed in time", outcomes, err)
 		}
+		if !strings.Contains(fmt.Sprint(outcomes[0].Err), "Config.ViewTimeout") {
+			t.Errorf("got %v, want the name of the limit", outcomes[0].Err)
+		}
 		if len(b.rows) != 16 || !slices.IsSorted(b.rows) {
 			t.Errorf("got rows %v, want 16 in order", b.rows)
 		}

@@ -5,6 +5,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -282,6 +283,31 @@ func TestViewTimeout(t *testing.T) {
 		} {
 			log := assert.Value(view.Commit(s, t.Context(), fmt.Sprint(key), emptyLog, appended(emptyLog)))
 			assert.Equal(t, printed(log.Len, log.Marks[0].Shown), fmt.Sprint(1, shown))
+		}
+	}
+}
+
+func TestASlowViewNamesItsLimit(t *testing.T) {
+	t.Parallel()
+	config := newSchema(t)
+	config.ViewTimeout = 20 * time.Millisecond
+	s := newShownLogs(open(t, newPool(t, server.ConnString("postgres"), nil), config))
+
+	const sql = "SELECT pg_sleep(60)"
+	for key, view := range map[string]shownView{
+		"Tx": projected.InTx("kit", func(_ *shownLogs, ctx context.Context, tx postgres.Tx, _ string, _ entries) error {
+			return tx.QueryRow(ctx, sql).Scan(nil)
+		}),
+		"Batch": projected.InTx("kit", func(_ *shownLogs, _ context.Context, b *postgres.Batch, _ string, _ entries) error {
+			b.Queue(sql)
+			return nil
+		}),
+	} {
+		log := assert.Value(s.Commit(t.Context(), key, emptyLog, appended(emptyLog)))
+
+		failed, err := view.Project(s, t.Context(), key, log)
+		if text := fmt.Sprint(failed, err); !strings.Contains(text, "Config.ViewTimeout") {
+			t.Errorf("%s: got %s, want the name of the limit", key, text)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package sqlite
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 	"github.com/goferry/goferry/internal/store/share"
 )
 
-var errViewTooSlow = fmt.Errorf("the view has exceeded its time (see Config.ViewTimeout): %w", context.DeadlineExceeded)
+var errViewTooSlow = hint.ViewTooSlow(context.DeadlineExceeded)
 
 // stuckViews bounds the time for which hanging views hold the only writing connection. It limits the length of each
 // attempt (one run of a view for a key), and the field backoffs decides when the next may begin.

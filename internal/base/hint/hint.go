@@ -54,6 +54,3 @@ func Of(ctx context.Context) Commit {
 	}
 	return Commit{}
 }
-
-// CatchUpFactor is how many times its backends.TxArgs.Timeout a view may run when it catches up, outside a commit.
-const CatchUpFactor = 5
