@@ -1,6 +1,7 @@
 package outbox_test
 
 import (
+	"hash/crc32"
 	"testing"
 
 	"github.com/goferry/goferry/outbox"
@@ -15,5 +16,9 @@ func TestTheKitInOneCall(t *testing.T) {
 	}
 
 	open := func(*testing.T) *outbox.Store[Line] { return outbox.InMemory[Line]() }
-	sim.ForOutbox(open, outbox.Config{}, func(id string) Line { return Line{Cents: len(id), Balance: 7} }).Test(t)
+	lineOf := func(id string) Line {
+		n := int(crc32.ChecksumIEEE([]byte(id)) >> 2)
+		return Line{Cents: n, Balance: n + 1}
+	}
+	sim.ForOutbox(open, outbox.Config{}, lineOf).Test(t)
 }
