@@ -3,7 +3,6 @@ package sheets
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -148,7 +147,7 @@ func (q *Queue) failed(st *state, err error) error {
 	}
 	if lostRace {
 		q.lost++
-		q.gap = time.Now().Add(rand.N(q.gapFor(max(1, q.others())) / (q.lost + 1)))
+		q.gap = time.Now().Add(q.backoff())
 	}
 	return errorOf(err)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -211,15 +212,15 @@ func (q *Queue) quotaError(err error) *Error {
 
 // awaitOthers waits while other processes go first. After a turn, that is a slot for each of them:
 // otherwise a process that is always busy would always win, because it knows the newest state and
-// others have to read it. After a lost race it is a random part of that time, so that those who have
-// lost do not meet again, and the shorter the more races were lost.
+// others have to read it. After a lost race it is a [Queue.backoff].
 func (q *Queue) awaitOthers(ctx context.Context) error {
 	q.mu.Lock()
 	gap := time.Until(q.gap)
 	if gap < -q.gapFor(1) { // There was nothing to do.
 		q.rested = time.Now()
 	}
-	if gap > 0 && len(q.met) > 0 {
+	backingOff := q.lost > 0
+	if gap > 0 && len(q.met) > 0 && !backingOff {
 		q.unusedGaps++ // Until a read shows that another process has committed.
 	}
 	q.mu.Unlock()
@@ -257,6 +258,17 @@ func (q *Queue) gapFor(others time.Duration) time.Duration {
 	forReadQuota := (2*others - 3) * slot
 
 	return max(others*slot, min(max(forSyncs, forReadQuota), patience/4))
+}
+
+// backoff returns how long to wait after a lost race. It is random, so that those who have lost do not
+// meet again, and the shorter the more races were lost. Beside a single other process it does not grow
+// with the latency, because a sync needs the winner's gap for its calls. q.mu is held.
+func (q *Queue) backoff() time.Duration {
+	spread := slot
+	if others := q.others(); others > 1 {
+		spread = q.gapFor(others)
+	}
+	return rand.N(spread / (q.lost + 1))
 }
 
 // others returns how many other processes have committed lately. q.mu is held.

@@ -2,6 +2,7 @@ package sheets
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -84,6 +85,36 @@ func TestOnlyUnusedGapsEndTheWaitForOthers(t *testing.T) {
 	})
 }
 
+// The winner's commit is already known when the loser backs off, so no later read makes up for it.
+func TestABackoffIsNoUnusedGap(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := sheetstest.New(sheetstest.Options{TB: t})
+		id := server.Create("book")
+		q, other := initialized(t, server, id), initialized(t, server, id)
+
+		st, err := q.fresh(t.Context())
+		assert.Must(t, err)
+		assert.Must(t, other.turn(t.Context(), other.announce))
+		if _, err := q.commit(t.Context(), st, change{}); !errors.Is(err, fence.ErrConflict) {
+			t.Fatalf("got %v, want a lost race", err)
+		}
+		_, err = q.read(t.Context()) // As Submit does before it backs off.
+		assert.Must(t, err)
+
+		gaps := 0
+		for range 2 * maxUnusedGaps {
+			assert.Must(t, q.turn(t.Context(), q.announce))
+			if time.Until(q.gap) > 0 {
+				gaps++
+			}
+		}
+		if gaps != maxUnusedGaps {
+			t.Errorf("got %d gaps for the winner, want %d", gaps, maxUnusedGaps)
+		}
+	})
+}
+
 // The others may have forgotten the first announcement.
 func TestAnOperationThatKeepsLosingAnnouncesItselfAgain(t *testing.T) {
 	t.Parallel()
@@ -144,6 +175,25 @@ func TestLosersComeBackSooner(t *testing.T) {
 		q.gap = time.Time{}
 		if _ = q.failed(&state{}, fence.ErrDenied); !q.gap.IsZero() || q.lost != 5 {
 			t.Error("a refusal counts as a lost race")
+		}
+	})
+}
+
+// The winner's gap grows with the latency to fit a sync. A backoff that grew too would use it up.
+func TestTheOnlyLoserKeepsTheGapForItsCalls(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		slow := func(sheetstest.Call) sheetstest.Fault { return sheetstest.Fault{Delay: time.Second} }
+		server := sheetstest.New(sheetstest.Options{TB: t, Faults: slow})
+		q := initialized(t, server, server.Create("book"))
+		q.met["winner"] = time.Now()
+
+		for range 100 { // The backoff is random.
+			q.lost = 0
+			_ = q.failed(&state{}, fence.ErrConflict)
+			if backoff := time.Until(q.gap); backoff >= slot/2 {
+				t.Fatalf("got a backoff of %v in a gap of %v, want less than %v", backoff, q.gapFor(1), slot/2)
+			}
 		}
 	})
 }
