@@ -6,6 +6,8 @@ import (
 	"errors"
 	"reflect"
 	"sync"
+
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // decoder is reusable. A new json.Decoder allocates about 1 KB, far more than a typical value.
@@ -37,6 +39,41 @@ func (d *decoder) decode(stored []byte, pointer any) (reusable bool, err error) 
 		return false, errors.New("codec: more than one JSON value")
 	}
 	return len(rest) == 0, nil
+}
+
+// unmarshalerOf returns the decoder of t. It reuses its buffer only if no method can keep a part of that.
+func unmarshalerOf(t reflect.Type) func(stored []byte, pointer any) error {
+	if mayKeepBytes(t, map[reflect.Type]bool{}) {
+		return unmarshal
+	}
+	return unmarshalPooled
+}
+
+// mayKeepBytes reports whether decoding a t can call an unmarshal method that is not known to copy its argument.
+func mayKeepBytes(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+
+	if jsonvalue.Unmarshals(t) {
+		isRecent := t.PkgPath() == "github.com/goferry/goferry/fold" // It hands its contents a buffer of its own.
+		return !isVerbatim(t) && !isRecent
+	}
+
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return mayKeepBytes(t.Elem(), seen)
+	case reflect.Map:
+		return mayKeepBytes(t.Key(), seen) || mayKeepBytes(t.Elem(), seen)
+	case reflect.Struct:
+		for field := range t.Fields() {
+			if mayKeepBytes(field.Type, seen) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func unmarshal(stored []byte, pointer any) error {

@@ -9,8 +9,8 @@ import (
 // Encode returns an error for any other type. The type is not stored, so the caller must record
 // which codec it used. JSONVariant panics if sample is nil, or if JSON would for its type.
 //
-// T may also be a concrete type. Unlike JSON, the codec reuses its buffers, so UnmarshalJSON and
-// UnmarshalText methods must copy the bytes that they keep, as their interfaces require.
+// T may also be a concrete type. Unlike JSON, the codec always reuses its buffers, so UnmarshalJSON
+// and UnmarshalText methods must copy the bytes that they keep, as their interfaces require.
 func JSONVariant[T any](sample T) Codec[T, []byte] {
 	t := reflect.TypeOf(sample)
 	if t == nil {
