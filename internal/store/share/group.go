@@ -266,9 +266,7 @@ func (g *Group[T]) Close() {
 // runWorker makes one call after another, until the group is closed or another worker has replaced this one.
 func (g *Group[T]) runWorker() {
 	for g.awaitWork() {
-		// The callers of the last batch often have another operation at once. Without yielding to
-		// them, every second batch would be almost empty.
-		runtime.Gosched()
+		g.gather(runtime.Gosched)
 
 		g.mu.Lock()
 		if !g.canStartCallLocked() {
