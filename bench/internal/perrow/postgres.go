@@ -16,7 +16,7 @@ const onLoopback = "PostgreSQL on loopback"
 // Postgres compares outbox.Open on postgres.OpenTable with both baselines, and with two configurations that are wired by hand.
 // The program must call [ServeIfReplica].
 var Postgres = suite.Section{
-	Name: "postgresql", Rounds: 7, Window: load.Window{Warm: 150 * time.Millisecond, Measure: 600 * time.Millisecond},
+	Name: "postgresql", Rounds: 11, Window: load.Window{Warm: 150 * time.Millisecond, Measure: 600 * time.Millisecond},
 	Summary: summarizePostgres, Chart: drawPostgres,
 	Suites: []suite.Suite{
 		replicaSuite("postgres", onLoopback, checkingHost(0),
