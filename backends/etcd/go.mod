@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/etcd
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270105171023-eeb549cb98cf
+	github.com/goferry/goferry v0.0.0-20270105192837-e62a976206bb
 	go.etcd.io/etcd/api/v3 v3.7.3
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/zap v1.28.0

@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270105171023-eeb549cb98cf
+	github.com/goferry/goferry v0.0.0-20270105192837-e62a976206bb
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

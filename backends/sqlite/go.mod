@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270105171023-eeb549cb98cf
+	github.com/goferry/goferry v0.0.0-20270105192837-e62a976206bb
 	modernc.org/sqlite v1.62.0
 )
 
