@@ -8,7 +8,6 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/store/bundled"
-	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -51,7 +50,10 @@ func TestAnOpenOutbox_WhatOpenImpliesOnABundledStore(t *testing.T) {
 			engine := joinListingEngine{newCheckingEngine(), test.smallPool}
 			write, table := counter(test.config), outbox.OnEngine[int](engine)
 
-			o := outboxtest.Open(t, write, table, keyK, outbox.Options{})
+			// With a logger, Open would copy the table anyway, which would hide a change to it.
+			o := assert.Value(outbox.Open(write, table, keyK, outbox.Options{}))
+			defer func() { assert.NoError(t, o.Close(t.Context())) }()
+
 			assert.Value(o.Submit(t.Context(), "a"))
 			assert.Equal(t, engine.takeCalls(), queued)
 			assert.Value(o.Submit(t.Context(), "b"))
