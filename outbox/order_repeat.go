@@ -12,11 +12,11 @@ func (p *pipeline[S, I, Row]) repeat(
 ) error {
 	used := r.scratch != nil
 	if !used {
-		if p.memory.Unbounded() && !p.isBounded(&r.State) {
+		if !p.isBounded(&r.State) {
 			return earlier
 		}
 
-		state, copied := deepcopy.State(p.memory, r.State)
+		state, _, copied := deepcopy.State(p.memory, r.State)
 		if !copied {
 			return earlier
 		}
@@ -30,7 +30,8 @@ func (p *pipeline[S, I, Row]) repeat(
 		return result.Rejection
 	}
 
-	if r.scratch = nil; used {
+	r.scratch = nil
+	if used {
 		return p.repeat(earlier, step, r, input)
 	}
 	return earlier

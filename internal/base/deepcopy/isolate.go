@@ -102,17 +102,11 @@ func (i *isolator) cloneMap(v reflect.Value) reflect.Value {
 	i.bytes += header + max(8, 2*v.Len())*int(t.Key().Size()+t.Elem().Size()+1)
 
 	fresh := reflect.MakeMapWithSize(t, v.Len())
-	key := reflect.New(t.Key()).Elem()
-	element := reflect.New(t.Elem()).Elem()
-
-	for entries := v.MapRange(); entries.Next(); {
-		key.SetIterKey(entries)
-		element.SetIterValue(entries)
-
+	ForEntries(v, func(key, element reflect.Value) {
 		i.isolate(key)
 		i.isolate(element)
 		fresh.SetMapIndex(key, element)
-	}
+	})
 
 	return fresh
 }

@@ -19,7 +19,8 @@ type Batch[I, S, O any] struct {
 	// Stepping is 1 more than the index of the input that is being stepped, or 0. It tells which one has panicked.
 	Stepping int
 
-	StepFunc StepFunc[I, S, O]
+	StepFunc         StepFunc[I, S, O]
+	StepCopiesInputs bool // Each call of StepFunc copies the slices and maps of its input.
 
 	Order  callctx.Order
 	Memory *Memory[I, S, O] // It may be nil.
