@@ -39,7 +39,7 @@ func TestCopiesStopAtADepthThatTheStackHolds(t *testing.T) {
 		assert.Equal(t, complete, length == storable)
 		assert.Equal(t, lastOf(copied) != lastOf(original), complete)
 
-		_, ok := deepcopy.State(memory, original)
+		_, _, ok := deepcopy.State(memory, original)
 		assert.Equal(t, ok, complete)
 		assert.Equal(t, lastOf(deepcopy.Row(memory, original)) != lastOf(original), complete)
 	}
