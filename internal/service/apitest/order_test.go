@@ -69,24 +69,28 @@ func wantTill(t *testing.T, s *goferry.Service[till, int, int], cents int, ids .
 	}
 }
 
-// Callers share a batch, and every commit loses its reply. A request that fails would succeed after the one behind it.
-func TestOrderAfterALostReply_AFailedCommandIsNotDecidedAgain(t *testing.T) {
+// Callers share a batch, and every commit loses its reply. A request that fails would succeed after the one behind it. It keeps
+// its error if it is ahead of the changes, or if the batch has a list. Otherwise the callers have no order.
+func TestOrderAfterALostReply_AFailedCommand(t *testing.T) {
 	t.Parallel()
-	deposit := goferry.Request[int]{Key: "k", ID: "first", Command: 1}
-	last := goferry.Request[int]{Key: "k", ID: "last", Command: 5}
-	overdraft := goferry.Request[int]{Key: "k", ID: "failing", Command: -3}
-	at := func(offset int64) goferry.Request[int] {
-		return goferry.Request[int]{Key: "k", ID: "failing", Command: 2, ExpectedOffset: &offset}
-	}
+	type call = []goferry.Request[int]
+
+	first := call{{Key: "k", ID: "first", Command: 1}}
+	last := call{{Key: "k", ID: "last", Command: 5}}
+	list := call{last[0], last[0]}
+	overdraft := call{{Key: "k", ID: "failing", Command: -3}}
+	atOffset2 := call{{Key: "k", ID: "failing", Command: -3, ExpectedOffset: new(int64(2))}}
 
 	tests := map[string]struct {
-		batch []goferry.Request[int]
-		want  error
+		calls []call
+		want  error // nil if the request is decided again
 	}{
-		"decide, ahead of the changes":         {[]goferry.Request[int]{overdraft, deposit, last}, errFarTooMuch},
-		"decide, between them":                 {[]goferry.Request[int]{deposit, overdraft, last}, errFarTooMuch},
-		"ExpectedOffset, ahead of the changes": {[]goferry.Request[int]{at(2), deposit, last}, goferry.ErrWrongOffset},
-		"ExpectedOffset, between them":         {[]goferry.Request[int]{deposit, at(2), last}, goferry.ErrWrongOffset},
+		"decide, ahead of the changes":           {[]call{overdraft, first, last}, errFarTooMuch},
+		"decide, ahead of a list":                {[]call{first, overdraft, list}, errFarTooMuch},
+		"decide, between single callers":         {[]call{first, overdraft, last}, nil},
+		"ExpectedOffset, ahead of the changes":   {[]call{atOffset2, first, last}, goferry.ErrWrongOffset},
+		"ExpectedOffset, ahead of a list":        {[]call{first, atOffset2, list}, goferry.ErrWrongOffset},
+		"ExpectedOffset, between single callers": {[]call{first, atOffset2, last}, nil},
 	}
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -95,21 +99,33 @@ func TestOrderAfterALostReply_AFailedCommandIsNotDecidedAgain(t *testing.T) {
 			lossy := faults.New(faults.Plan{Commit: faults.Mix{Lost: faults.Rate{P: 1}}})
 			s := open(t, goferry.WithFaults(goferry.Memory(), lossy), d)
 
+			submit := func(requests call) error {
+				if len(requests) == 1 {
+					_, err := s.SubmitRequest(t.Context(), requests[0])
+					return err
+				}
+				_, errs := s.SubmitAll(t.Context(), requests)
+				return errors.Join(errs...)
+			}
+
 			var callers sync.WaitGroup
-			for _, request := range tt.batch {
+			for _, requests := range tt.calls {
 				callers.Go(func() {
-					_, err := s.SubmitRequest(t.Context(), request)
-					if request.ID == "failing" {
-						assert.ErrorIs(t, err, tt.want)
+					if requests[0].ID == "failing" {
+						assert.ErrorIs(t, submit(requests), tt.want)
 					} else {
-						assert.NoError(t, err)
+						assert.NoError(t, submit(requests))
 					}
 				})
 				synctest.Wait()
 			}
 			callers.Wait()
 
-			wantTill(t, s, 6, "first", "last")
+			if tt.want == nil {
+				wantTill(t, s, 3, "first", "last", "failing")
+			} else {
+				wantTill(t, s, 6, "first", "last")
+			}
 		})
 	}
 }
