@@ -201,6 +201,7 @@ func TestTheWholeFieldGivesWayToInputs(t *testing.T) {
 		}
 		l.mustCall(payments(600, 602)...)
 		assert.Contains(t, table.body(), `"droppedAt"`)
+		assert.NotContains(t, table.body(), `"commits"`)
 	})
 }
 

@@ -46,6 +46,7 @@ var (
 	alone  = profile{name: "one writer", faults: 2, duplicate: true}
 	rival  = profile{name: "a rival", firstFaults: []fault{loseReply, loseWrite}, rivalInputs: 2}
 	resent = profile{name: "a rival with the same inputs", firstFaults: []fault{loseReply, loseWrite}, rivalInputs: 3, resent: true}
+	reused = profile{name: "a rival with the same IDs", firstFaults: []fault{loseWrite}, rivalInputs: 2, reusesIDs: true}
 	mixed  = profile{name: "everything", faults: 3, rivalInputs: 3, resent: true, duplicate: true}
 )
 
@@ -123,6 +124,20 @@ func TestOrderAfterALostReply_InAnOutboxBesideRivals(t *testing.T) {
 			requireSerial(t, search(target, seeded(p), slices.Concat(everyDomain(timed), everyDomain(terse))...))
 		}
 	})
+}
+
+func TestOrderAfterALostReply_ARivalWithTheSameIDsProvesNothing(t *testing.T) {
+	on(t, outboxes(), func(t *testing.T, target target) {
+		requireSerial(t, search(target, reused, rules{balance, full}))
+	})
+}
+
+// A log compares only IDs and offsets, so it takes such a rival's entries for those of the caller's list.
+func TestAListOnALogIsMisledByARivalWithTheSameIDs(t *testing.T) {
+	t.Parallel()
+	if found := search(onLogs(), reused, rules{balance, full}); found.count[impossible] == 0 {
+		t.Error(found)
+	}
 }
 
 // The answers are terse, because an input that is rejected again may be told of a later state.

@@ -138,6 +138,9 @@ func (w *world) chooseRivalInputs() (inputs []input) {
 			if w.profile.resent && in.kind == ordinary && !slices.Contains(inputs, in) {
 				options = append(options, in)
 			}
+			if w.profile.reusesIDs && in.kind == ordinary {
+				options = append(options, w.withOtherOps(in)...)
+			}
 		}
 
 		in := oneOf(w.choices, options)
@@ -147,6 +150,16 @@ func (w *world) chooseRivalInputs() (inputs []input) {
 		inputs = append(inputs, in)
 	}
 	return inputs
+}
+
+// withOtherOps returns the inputs that have the ID of in, but another operation.
+func (w *world) withOtherOps(in input) (others []input) {
+	for _, op := range w.history.rules.domain.ops {
+		if op != in.op {
+			others = append(others, input{id: in.id, op: op})
+		}
+	}
+	return others
 }
 
 // submitAsRival submits inputs one at a time, or as one batch.
