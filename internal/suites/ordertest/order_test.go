@@ -46,7 +46,7 @@ var (
 	alone  = profile{name: "one writer", faults: 2, duplicate: true}
 	rival  = profile{name: "a rival", firstFaults: []fault{loseReply, loseWrite}, rivalInputs: 2}
 	resent = profile{name: "a rival with the same inputs", firstFaults: []fault{loseReply, loseWrite}, rivalInputs: 3, resent: true}
-	reused = profile{name: "a rival with the same IDs", firstFaults: []fault{loseWrite}, rivalInputs: 2, reusesIDs: true}
+	reused = profile{name: "a rival with the same IDs", firstFaults: []fault{loseReply, loseWrite}, rivalInputs: 3, reusesIDs: true}
 	mixed  = profile{name: "everything", faults: 3, rivalInputs: 3, resent: true, duplicate: true}
 )
 

@@ -19,7 +19,7 @@ type profile struct {
 
 	rivalInputs int  // The rival submits at most so many inputs.
 	resent      bool // They may be the caller's.
-	reusesIDs   bool // They may have the caller's IDs, with other operations.
+	reusesIDs   bool // They have the IDs of the caller's, with any operations.
 	sweeps      bool // A sweeper may visit once.
 
 	duplicate   bool // The batch may have an input that was committed before.

@@ -107,7 +107,12 @@ func (w *world) letOthersAct() {
 		return
 	}
 
-	inputs := w.chooseRivalInputs()
+	choose := w.chooseRivalInputs
+	if w.profile.reusesIDs {
+		choose = w.chooseOtherOps
+	}
+
+	inputs := choose()
 	if narrow {
 		w.profile.rivalInputs = 0
 	}
@@ -138,9 +143,6 @@ func (w *world) chooseRivalInputs() (inputs []input) {
 			if w.profile.resent && in.kind == ordinary && !slices.Contains(inputs, in) {
 				options = append(options, in)
 			}
-			if w.profile.reusesIDs && in.kind == ordinary {
-				options = append(options, w.withOtherOps(in)...)
-			}
 		}
 
 		in := oneOf(w.choices, options)
@@ -152,14 +154,13 @@ func (w *world) chooseRivalInputs() (inputs []input) {
 	return inputs
 }
 
-// withOtherOps returns the inputs that have the ID of in, but another operation.
-func (w *world) withOtherOps(in input) (others []input) {
-	for _, op := range w.history.rules.domain.ops {
-		if op != in.op {
-			others = append(others, input{id: in.id, op: op})
-		}
+// chooseOtherOps returns the first inputs of the caller's batch, with any operations.
+func (w *world) chooseOtherOps() (inputs []input) {
+	for _, in := range w.batch[:min(len(w.batch), w.profile.rivalInputs)] {
+		inputs = append(inputs, input{id: in.id, op: oneOf(w.choices, w.history.rules.domain.ops)})
 	}
-	return others
+	w.profile.rivalInputs -= len(inputs)
+	return inputs
 }
 
 // submitAsRival submits inputs one at a time, or as one batch.
