@@ -166,9 +166,15 @@ func (r reader) reject(prefix string, n int) {
 func (r reader) shrink() {
 	r.reject("later", 20)
 
-	r.table.maxRecord = 500
+	r.limitRecord(500)
 	r.reject("last", 1)
-	r.table.maxRecord = 0
+	r.limitRecord(0)
+}
+
+func (r reader) limitRecord(size int) {
+	r.table.mu.Lock()
+	defer r.table.mu.Unlock()
+	r.table.maxRecord = size
 }
 
 // idle lets the record's rejections expire.
@@ -195,7 +201,7 @@ func (r reader) edit(pattern string, replace func(string) string) {
 // race is a call of SubmitInOrder, whose first writes fail because a rival is first.
 type race struct {
 	earlierRejections int // The key has so many before the call.
-	failure           error
+	writeErr          error
 	lines             []Payment
 	rivals            []func(reader)
 }
@@ -214,17 +220,17 @@ func (r race) run(t *testing.T) (rejection, err error, cents int) {
 		rivals = append(rivals, func() { act(rival) })
 	}
 
-	outcomes, errs := l.overtakenBy(r.failure, rivals...).open(lingering).SubmitInOrder(t.Context(), r.lines)
+	outcomes, errs := l.overtakenBy(r.writeErr, rivals...).open(lingering).SubmitInOrder(t.Context(), r.lines)
 	x := slices.Index(r.lines, lineX)
 	return outcomes[x].Result.Rejection, errs[x], l.record().State.Cents
 }
 
 // inEveryRace runs check for each way in which a write fails, on keys with no, few and many rejections.
 func inEveryRace(t *testing.T, name string, lines []Payment, rival func(reader), check func(*testing.T, race)) {
-	for failureName, failure := range writeFailures {
+	for failureName, writeErr := range writeFailures {
 		for _, earlier := range []int{0, 1, 300} {
 			assert.RunInBubble(t, fmt.Sprintf("%s/%s/after %d", name, failureName, earlier), func(t *testing.T) {
-				check(t, race{earlierRejections: earlier, failure: failure, lines: lines, rivals: []func(reader){rival}})
+				check(t, race{earlierRejections: earlier, writeErr: writeErr, lines: lines, rivals: []func(reader){rival}})
 			})
 		}
 	}
@@ -241,7 +247,7 @@ func wantFailure(t *testing.T, r race) {
 	_, err, cents := r.run(t)
 	assert.ErrorContains(t, err, "would now be applied behind later ones")
 	assert.Equal(t, failure.IsPermanent(err), false)
-	assert.Equal(t, failure.IsNotWritten(err), !errors.Is(r.failure, backends.ErrUnknown))
+	assert.Equal(t, failure.IsNotWritten(err), !errors.Is(r.writeErr, backends.ErrUnknown))
 	assert.Equal(t, cents, 120)
 }
 
@@ -283,15 +289,15 @@ func TestTheSlowerReaderFailsAfterAnOlderReleaseHasMadeRoom(t *testing.T) {
 			r.shrink()
 			r.omitDroppedAt()
 		}
-		wantFailure(t, race{failure: backends.ErrUnknown, lines: []Payment{lineA, lineX, lineB}, rivals: []func(reader){rival}})
+		wantFailure(t, race{writeErr: backends.ErrUnknown, lines: []Payment{lineA, lineX, lineB}, rivals: []func(reader){rival}})
 	})
 }
 
 // The second attempt gets the rejection of x from the record, and has only c to write.
 func TestTheSlowerReaderFailsIfARepeatedRejectionIsForgotten(t *testing.T) {
-	for name, failure := range writeFailures {
+	for name, writeErr := range writeFailures {
 		assert.RunInBubble(t, name, func(t *testing.T) {
-			wantFailure(t, race{failure: failure, lines: []Payment{lineA, lineX, lineB, lineC}, rivals: []func(reader){
+			wantFailure(t, race{writeErr: writeErr, lines: []Payment{lineA, lineX, lineB, lineC}, rivals: []func(reader){
 				func(r reader) { r.submit(lineA, lineX, lineB) },
 				func(r reader) { r.reject("later", 300) },
 			}})
@@ -303,12 +309,12 @@ func TestTheSlowerReaderFailsIfARepeatedRejectionIsForgotten(t *testing.T) {
 func TestTheSlowerReaderFailsWithABatchOfRejections(t *testing.T) {
 	tooMuch := Payment{ID: "too much", Cents: -150}
 
-	for name, failure := range writeFailures {
+	for name, writeErr := range writeFailures {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			table := newTable()
 			l := withBalance(t, table)
 			faster := reader{t, table, l.open(lingering)}
-			slower := l.overtakenBy(failure, func() {
+			slower := l.overtakenBy(writeErr, func() {
 				faster.submit(tooMuch, lineB)
 				faster.reject("later", 300)
 			})
