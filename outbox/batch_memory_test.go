@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -193,21 +194,28 @@ func TestRepeatedRejectionsShareOneCopyOfTheState(t *testing.T) {
 		states := map[uintptr]map[string]int{}
 		o := openShop(t, func(s shop, o order) (shop, slip, error) {
 			states[addressOf(s.Stock)] = s.Stock
-			return checkThenChange(s, o)
+			if o.N < 0 {
+				return s, slip{}, fmt.Errorf("%w: %d are left", errShortage, s.Stock[o.Item])
+			}
+			return moveOrCount(s, o)
 		})
-		assert.Value(o.Submit(t.Context(), bolts("first", 1)))
 
 		var chunk []order
 		for i := range 50 {
 			chunk = append(chunk, bolts(strconv.Itoa(i), -5))
 		}
-		for range 2 {
+
+		// The first redelivery gets the same errors, and the second gets others.
+		for i, id := range []string{"first", "first", "second"} {
+			assert.Value(o.Submit(t.Context(), bolts(id, 1)))
 			clear(states)
 			outcomes, errs := o.SubmitInOrder(t.Context(), chunk)
 
 			assert.NoError(t, errors.Join(errs...))
-			assert.Equal(t, outcomes[49].Result.Rejection, errShortage)
-			assert.Equal(t, len(states), 2) // There is one for each run.
+			assert.ErrorContains(t, outcomes[49].Result.Rejection, "1 are left")
+			if len(states) != 2 {
+				t.Errorf("delivery %d has %d states, want one for each of two runs", i, len(states))
+			}
 		}
 	})
 }

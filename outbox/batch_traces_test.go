@@ -2,13 +2,13 @@ package outbox_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/netip"
 	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 )
@@ -166,11 +166,47 @@ func TestABatchIsSingleInputs_ALoadedStateMayShareWhatTheStepLeavesAlone(t *test
 	assert.Equal(t, outcomes[2].Result.Row, 3)
 }
 
-func TestABatchFailsIfASavedStateCannotBeDecoded(t *testing.T) {
+func TestABatchIsSingleInputs_AStateBetweenTwoInputsNeedNotBeDecodable(t *testing.T) {
 	t.Parallel()
-	table := outbox.InMemory[int]()
-	_, err := loadedVisits().Provide(table).Call(t.Context(), "k", []int{13, -5, -6, 2})
+	outcomes, err := loadedVisits().Provide(outbox.InMemory[int]()).Call(t.Context(), "k", []int{13, -5, -6, 2})
 
-	assert.ErrorIs(t, err, backends.ErrInvalid)
-	assert.Equal(t, len(assert.Value(table.Rows(t.Context(), "k"))), 0)
+	assert.Must(t, err)
+	assert.Equal(t, outcomes[3].Result.Row, 15)
+}
+
+// sketch is stored as its totals, into which its marshal method flushes the latest items.
+type sketch struct {
+	totals map[string]int
+	latest []string
+}
+
+func (s *sketch) MarshalJSON() ([]byte, error) {
+	for _, item := range s.latest {
+		s.totals[item]++
+	}
+	s.latest = nil
+	return json.Marshal(s.totals)
+}
+
+func (s *sketch) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &s.totals) }
+
+func TestABatchIsSingleInputs_AMarshalMethodMayFlush(t *testing.T) {
+	t.Parallel()
+	for name, rejection := range map[string]error{"in the second run": errShortage, "in the third run": shortage{}} {
+		t.Run(name, func(t *testing.T) {
+			count := func(s shop, o order) (shop, slip, error) {
+				if o.N < 0 {
+					return s, slip{}, rejection
+				}
+				if s.Views.totals == nil {
+					s.Views.totals = map[string]int{}
+				}
+				s.Views.latest = append(s.Views.latest, o.Item)
+				return s, slip{}, nil
+			}
+
+			_, state := callShop(t, shopOf(count, outbox.Config{}), outbox.InMemory[slip](), bolts("a", 1), bolts("b", -1), bolts("c", 1))
+			assert.Equal(t, state.Views.totals["bolt"], 2)
+		})
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"hash/maphash"
 	"math"
+	"math/bits"
 	"reflect"
 
 	"github.com/goferry/goferry/internal/base/deepcopy"
@@ -67,7 +68,7 @@ func (d *digester) add(v reflect.Value, at uint64, isCopy bool) {
 	d.Plain += at
 	switch l := layoutOf(v.Type()); {
 	case l.opaque && !l.raw && v.CanInterface():
-		d.addMarshaler(v, l, at, isCopy)
+		d.addMarshaler(v, isCopy || l.byValue, at)
 	case kind == reflect.Struct:
 		d.addFields(v, l, at, isCopy)
 	case kind == reflect.Pointer:
@@ -85,14 +86,15 @@ func (d *digester) add(v reflect.Value, at uint64, isCopy bool) {
 	}
 }
 
-func (d *digester) addMarshaler(v reflect.Value, l *layout, at uint64, isCopy bool) {
-	if isCopy || l.byValue {
-		d.Plain += mix(at, shallow(v))
-	}
-	if !l.byValue || !deepcopy.IsFlat(v.Type()) {
+// addMarshaler calls no method on a zero value that it may read, because the state of a new key need not have an encoding.
+func (d *digester) addMarshaler(v reflect.Value, mayRead bool, at uint64) {
+	if !mayRead || !deepcopy.IsFlat(v.Type()) && !v.IsZero() {
 		text, err := json.Marshal(v.Addr().Interface())
 		d.Marshaled += mix(at, maphash.Bytes(seed, text))
 		d.Partial = d.Partial || err != nil
+	}
+	if mayRead { // This comes last, because the method may flush or sort its value.
+		d.Plain += mix(at, shallow(v))
 	}
 }
 
@@ -146,4 +148,8 @@ func shallow(v reflect.Value) (sum uint64) {
 
 var seed = maphash.MakeSeed()
 
-func mix(a, b uint64) uint64 { return maphash.Comparable(seed, [2]uint64{a, b}) }
+// mix is the step of wyhash. A call of package maphash would double the time of a digest.
+func mix(a, b uint64) uint64 {
+	high, low := bits.Mul64(a^0xa0761d6478bd642f, b^0xe7037ed1a0b428db)
+	return high ^ low
+}

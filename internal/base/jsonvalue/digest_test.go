@@ -99,6 +99,11 @@ func TestADigestIgnoresWhatAMarshalMethodLeavesOut(t *testing.T) {
 	assert.Equal(t, jsonvalue.DigestOf(&s), before)
 }
 
+func TestADigestDoesNotMarshalAZeroState(t *testing.T) {
+	t.Parallel()
+	assert.Equal(t, jsonvalue.DigestOf(&unset{}).Partial, false)
+}
+
 func TestADigestIsPartialIfItMustNotReadEverything(t *testing.T) {
 	t.Parallel()
 	type indexed struct {

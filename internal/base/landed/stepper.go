@@ -19,17 +19,16 @@ type Batch[I, S, O any] struct {
 	// Stepping is 1 more than the index of the input that is being stepped, or 0. It tells which one has panicked.
 	Stepping int
 
-	StepFunc         StepFunc[I, S, O]
-	StepCopiesInputs bool // Each call of StepFunc copies the slices and maps of its input.
+	StepFunc StepFunc[I, S, O]
 
 	Order  callctx.Order
 	Memory *Memory[I, S, O] // It may be nil.
 }
 
-// Step applies the input at index i to *record, and notes its result.
-func (b *Batch[I, S, O]) Step(record *S, i int) {
+// Step applies input, which is that at index i or a copy, to *record, and notes its result.
+func (b *Batch[I, S, O]) Step(record *S, i int, input I) {
 	b.Stepping = i + 1
-	b.Outs[i], b.Changed[i] = b.Memory.Step(b.StepFunc, record, b.Inputs[i], b.Order.InOrder(i))
+	b.Outs[i], b.Changed[i] = b.Memory.Step(b.StepFunc, record, input, b.Order.InOrder(i))
 	b.Stepping = 0
 }
 
