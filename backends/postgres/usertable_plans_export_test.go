@@ -21,6 +21,8 @@ func TableTexts[Row any](e durable.Engine) map[string]string {
 
 	if table.checks.lostRow != "" {
 		texts["lostRow"] = table.checks.lostRow
+		texts["noteRows"] = table.checks.noteRows
+		texts["compareRows"] = table.checks.compareRows
 	}
 	return texts
 }

@@ -146,6 +146,16 @@ func (p plannedTable) use(last int) {
 		assert.Must(p.t, p.engine.Delete(ctx, cold, assert.Value(p.engine.Read(ctx, cold)).Fence))
 	}
 
+	added := fresh()
+	refs := func(string) []string { return []string{hot, added} }
+	readRefs := func(n int, _ string, earlier func(string) (plannedRow, bool)) (int, plannedRow, error) {
+		earlier(hot)
+		earlier(added)
+		return n + 1, plannedRow{}, nil
+	}
+	withRefs := outbox.StartFrom(outbox.NewWithRefs(identity[string], refs, readRefs, outbox.Config{}), fromZero)
+	assert.Value(withRefs.Provide(outbox.OnEngine[plannedRow](p.engine)).Call(ctx, hot, []string{added, fresh()}))
+
 	body := []byte("{}")
 	fence := assert.Value(p.engine.Read(ctx, hot)).Fence
 	assert.Must(p.t, postgres.SettleInTableBatch[plannedRow](ctx, p.engine, hot, fence, durable.StoredRow{ID: fresh(), Body: body}))
@@ -217,7 +227,7 @@ func TestTablePlans(t *testing.T) {
 				if analyzedRows > 0 {
 					setup(shape.fill("n", "n", 1, analyzedRows), "VACUUM ANALYZE planned")
 				}
-				if n%2 == 0 { // This adds the check for lost rows.
+				if n%2 == 0 { // This adds the checks for lost and changed rows.
 					setup("CREATE TRIGGER idle AFTER INSERT ON planned EXECUTE FUNCTION idle()")
 				}
 				early, late := openPlanned(t, connString, shape), openPlanned(t, connString, shape)
