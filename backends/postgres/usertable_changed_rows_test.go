@@ -272,20 +272,20 @@ func TestAConflictIsNoChangedRow(t *testing.T) {
 	assert.Value(rival.Exec(ctx, table.db.In(`UPDATE SCHEMA.card SET remaining = 15;
 		UPDATE SCHEMA.record SET fence = nextval('SCHEMA.fence') WHERE key = 'k'`)))
 
-	var caller sync.WaitGroup
-	caller.Go(func() {
+	answers := make(chan string, 1)
+	go func() {
 		outcomes, err := call(ctx, "k", []holdEntry{captureOf("h", "a", 10), captureOf("h", "b", 20)})
-		assert.Equal(t, answersOf(outcomes, []error{err}), "+-")
-	})
+		answers <- answersOf(outcomes, []error{err})
+	}()
 
-	// A write that waits for no more than a moment would be sent again, and note the new row.
+	// The first attempts give up after a moment, and the one after them would note the rival's row.
 	const isStuck = `SELECT EXISTS (SELECT FROM pg_stat_activity
 		WHERE $1 = ANY (pg_blocking_pids(pid)) AND clock_timestamp() - query_start > '300 ms')`
-	for stuck := false; !stuck; time.Sleep(10 * time.Millisecond) {
+	for stuck := false; !stuck && len(answers) == 0; time.Sleep(10 * time.Millisecond) {
 		assert.Must(t, admin.QueryRow(ctx, isStuck, rival.Conn().PgConn().PID()).Scan(&stuck))
 	}
 	assert.Must(t, rival.Commit(ctx))
-	caller.Wait()
+	assert.Equal(t, <-answers, "+-")
 }
 
 func TestTheCheckForChangedRowsCostsNoRoundTrip(t *testing.T) {
@@ -349,7 +349,7 @@ func TestTheCheckForChangedRowsIsKeptPrepared(t *testing.T) {
 	assert.Equal(t, prepared.ofDigests.Load(), 2)
 }
 
-// preparations counts those that a program makes with Conn.Prepare, and so not through the cache of pgx.
+// preparations counts how often the two statements of the check are prepared outside the cache of pgx.
 type preparations struct {
 	statements
 	ofDigests atomic.Int64

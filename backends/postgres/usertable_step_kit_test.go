@@ -64,13 +64,13 @@ func deleteTestKey(t *testing.T, engine durable.Engine, key string) {
 	}
 }
 
-// openInventory creates the tables of ExampleOpenTable, applies changes to the movements, and opens those.
+// openInventory creates the tables of ExampleOpenTable, runs the SQL of changes, and opens the movements.
 func (d database) openInventory(changes ...string) durable.Engine {
 	d.t.Helper()
 
 	run(d.t, d.pool, inventorySchema)
 	for _, change := range changes {
-		run(d.t, d.pool, "ALTER TABLE movement "+change)
+		run(d.t, d.pool, change)
 	}
 
 	db := open(d.t, d.pool, postgres.Config{})
@@ -89,10 +89,15 @@ func TestStepOnATypedTableWithMistakes(t *testing.T) {
 		t.Skip("starts another server")
 	}
 
+	const changesEarlierRows = `CREATE FUNCTION recount() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			UPDATE movement SET on_hand = NEW.on_hand WHERE sku = NEW.sku; RETURN NULL; END $$;
+		CREATE TRIGGER recount AFTER INSERT ON movement FOR EACH ROW EXECUTE FUNCTION recount()`
+
 	mistakes := map[string]struct{ change, report string }{
-		"rounding": {"ALTER at TYPE timestamptz(3)", `equal the model.*row\.At`},
-		"overflow": {"ALTER on_hand TYPE smallint", "serves every request.*commit.*on_hand"},
-		"check":    {"ADD CHECK (quantity <> 0)", "serves every request.*commit.*movement_quantity_check"},
+		"rounding": {"ALTER TABLE movement ALTER at TYPE timestamptz(3)", `equal the model.*row\.At`},
+		"overflow": {"ALTER TABLE movement ALTER on_hand TYPE smallint", "serves every request.*commit.*on_hand"},
+		"check":    {"ALTER TABLE movement ADD CHECK (quantity <> 0)", "serves every request.*commit.*movement_quantity_check"},
+		"earlier":  {changesEarlierRows, `equal the model.*row\.OnHand`},
 	}
 
 	const inChild = "GOFERRY_TEST_STEP_MISTAKES"
