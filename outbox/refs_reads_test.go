@@ -91,7 +91,7 @@ func TestNotingTheRowsThatWereReadAllocatesLittle(t *testing.T) {
 		allocations := func(write outbox.Pipeline[string, Payment, Receipt]) float64 {
 			return testing.AllocsPerRun(20, func() { assert.Value(write.Provide(newTable()).Call(t.Context(), "k", payments)) })
 		}
-		return int(allocations(namingRows(true)) - allocations(namingRows(false))) - len(payments)
+		return int(allocations(namingRows(true))-allocations(namingRows(false))) - len(payments)
 	}
 
 	inMemory := extraAllocations(func() outbox.Table[Receipt] { return outbox.InMemory[Receipt]() })

@@ -147,9 +147,8 @@ func (p plannedTable) use(last int) {
 	}
 
 	added := fresh()
-	refs := func(string) []string { return []string{hot, added} }
+	refs := func(string) []string { return []string{added} }
 	readRefs := func(n int, _ string, earlier func(string) (plannedRow, bool)) (int, plannedRow, error) {
-		earlier(hot)
 		earlier(added)
 		return n + 1, plannedRow{}, nil
 	}
