@@ -66,7 +66,7 @@ func TestWhatStoringChangesIsNoChangedRow(t *testing.T) {
 	t.Parallel()
 	oddSettings := func(c *pgxpool.Config) {
 		for name, value := range map[string]string{
-			"DateStyle": "German", "IntervalStyle": "sql_standard", "TimeZone": "Asia/Kathmandu",
+			"DateStyle": "German", "IntervalStyle": "sql_standard", "TimeZone": "NPT-5:45",
 			"bytea_output": "escape", "extra_float_digits": "-5", "array_nulls": "off",
 		} {
 			c.ConnConfig.RuntimeParams[name] = value
