@@ -97,7 +97,7 @@ func TestStepOnATypedTableWithMistakes(t *testing.T) {
 		"rounding": {"ALTER TABLE movement ALTER at TYPE timestamptz(3)", `equal the model.*row\.At`},
 		"overflow": {"ALTER TABLE movement ALTER on_hand TYPE smallint", "serves every request.*commit.*on_hand"},
 		"check":    {"ALTER TABLE movement ADD CHECK (quantity <> 0)", "serves every request.*commit.*movement_quantity_check"},
-		"earlier":  {changesEarlierRows, `equal the model.*row\.OnHand`},
+		"earlier":  {changesEarlierRows, `equal the model.*row\.OnHand.*a trigger that changes a row`},
 	}
 
 	const inChild = "GOFERRY_TEST_STEP_MISTAKES"
