@@ -26,6 +26,7 @@ CREATE TABLE invoice_part (
 	id       text NOT NULL,
 	request  text NOT NULL,
 	invoice  text NOT NULL,
+	cents    int NOT NULL,
 	turn     int NOT NULL,
 	due      int NOT NULL,
 	declined bool NOT NULL,
@@ -37,7 +38,7 @@ CREATE INDEX ON invoice_part (account, invoice, turn)`
 // InvoicePart is a row. The first turn of an invoice issues it, and each later one is a payment.
 type InvoicePart struct {
 	Request, Invoice string
-	Turn, Due        int
+	Cents, Turn, Due int
 	Declined         bool
 }
 
@@ -51,7 +52,7 @@ type PartPayment struct {
 func (p PartPayment) id() string { return fmt.Sprint(p.Invoice, "/", p.LastTurn+1) }
 
 func bookPart(owed int, p PartPayment) (int, InvoicePart, error) {
-	row := InvoicePart{Request: p.Request, Invoice: p.Invoice, Turn: p.LastTurn + 1, Due: p.Due}
+	row := InvoicePart{Request: p.Request, Invoice: p.Invoice, Cents: p.Cents, Turn: p.LastTurn + 1, Due: p.Due}
 	if p.Cents > p.Due {
 		row.Declined = true // It takes a turn too, so it is final.
 		return owed, row, nil
@@ -166,7 +167,7 @@ func TestADeclineThatTakesATurnIsFinal(t *testing.T) {
 	replicas, _ := withInvoice(t)
 
 	declined := assert.Value(replicas[0].pay(ctx, partOf("early", 150)))
-	assert.Equal(t, declined, InvoicePart{Request: "early", Invoice: "7", Turn: 2, Due: 100, Declined: true})
+	assert.Equal(t, declined, InvoicePart{Request: "early", Invoice: "7", Cents: 150, Turn: 2, Due: 100, Declined: true})
 
 	assert.Equal(t, assert.Value(replicas[0].pay(ctx, partOf("surcharge", -100))).Due, 200)
 	assert.Equal(t, assert.Value(replicas[1].pay(ctx, partOf("early", 150))), declined)
@@ -186,6 +187,7 @@ func TestARequestTakesOnlyOneTurn(t *testing.T) {
 	reused := PartPayment{Account: "ann", Request: "a", Invoice: "8", Cents: 10, LastTurn: 1, Due: 100}
 	assert.Equal(t, failure.IsBadInput(assert.Err(books.box.Submit(ctx, reused))), true)
 	assert.Equal(t, assert.Value(books.pay(ctx, reused)), first)
+	assert.Equal(t, assert.Value(books.pay(ctx, partOf("a", 90))).Cents, 10)
 	assert.Equal(t, assert.Value(books.box.State(ctx, "ann")), 190)
 }
 
@@ -196,14 +198,18 @@ func TestTurnsWorkWithSubmitInOrder(t *testing.T) {
 	replicas, _ := withInvoice(t)
 	books := replicas[0]
 
-	// submit reads the latest row for each line, submits them all, and returns the rows that answer them.
+	// submit reads the latest row for each line, submits those that have no row yet, and returns the rows that answer them.
 	submit := func(lines ...PartPayment) (rows []InvoicePart) {
-		for i := range lines {
-			p := &lines[i]
-			assert.Must(t, books.pool.QueryRow(ctx, ownAndLatest, p.Account, p.Request, p.Invoice).Scan(nil, &p.LastTurn, &p.Due))
+		var open []PartPayment
+		for _, p := range lines {
+			var ownID *string
+			assert.Must(t, books.pool.QueryRow(ctx, ownAndLatest, p.Account, p.Request, p.Invoice).Scan(&ownID, &p.LastTurn, &p.Due))
+			if ownID == nil {
+				open = append(open, p)
+			}
 		}
 
-		outcomes, errs := books.box.SubmitInOrder(ctx, lines)
+		outcomes, errs := books.box.SubmitInOrder(ctx, open)
 		assert.Must(t, errors.Join(errs...))
 		for _, outcome := range outcomes {
 			assert.Must(t, outcome.Result.Rejection)
@@ -212,11 +218,11 @@ func TestTurnsWorkWithSubmitInOrder(t *testing.T) {
 		return rows
 	}
 
-	declined := InvoicePart{Request: "too much", Invoice: "7", Turn: 2, Due: 100, Declined: true}
+	declined := InvoicePart{Request: "too much", Invoice: "7", Cents: 150, Turn: 2, Due: 100, Declined: true}
 	assert.Equal(t, [2]InvoicePart(submit(partOf("too much", 150), partOf("fair", 60))), [2]InvoicePart{declined, declined})
 
-	fair := InvoicePart{Request: "fair", Invoice: "7", Turn: 3, Due: 40}
-	assert.Equal(t, submit(partOf("fair", 60))[0], fair)
+	fair := InvoicePart{Request: "fair", Invoice: "7", Cents: 60, Turn: 3, Due: 40}
+	assert.EqualSlices(t, submit(partOf("too much", 150), partOf("fair", 60)), []InvoicePart{fair})
 	assert.Equal(t, assert.Value(replicas[1].pay(ctx, partOf("too much", 150))), declined)
 	assert.Equal(t, assert.Value(replicas[1].box.State(ctx, "ann")), 40)
 }
