@@ -127,7 +127,8 @@ func TestAKeptPointerIsChangedOnceBesideACleanRejection(t *testing.T) {
 			s.Last.N = 0
 			return nil
 		}, 0},
-		"beside an index": {func(s *shop) error { s.Last.N++; s.index = map[string]int{}; return nil }, 11},
+		"a second run that panics": {func(s *shop) error { s.Last.N = 1 / s.Last.N; return nil }, 0},
+		"beside an index":          {func(s *shop) error { s.Last.N++; s.index = map[string]int{}; return nil }, 11},
 	} {
 		t.Run(name, func(t *testing.T) {
 			step := func(s shop, o order) (shop, slip, error) {
@@ -237,6 +238,23 @@ func TestARepeatedRejectionIsTheStepsOwnErrorBehindATrace(t *testing.T) {
 		outcomes, _ := o.SubmitInOrder(t.Context(), chunk)
 		repeated, _ := errors.AsType[*strconv.NumError](outcomes[2].Result.Rejection)
 		assert.DeepEqual(t, repeated, &strconv.NumError{Num: "-4", Err: errShortage})
+	})
+}
+
+func TestARejectionIsRepeatedOnTheStateAtItsPlace(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		o := openShop(t, func(s shop, o order) (shop, slip, error) {
+			if s.Stock[o.Item]+o.N < 0 {
+				return s, slip{}, &strconv.NumError{Num: strconv.Itoa(s.Stock[o.Item]), Err: errShortage}
+			}
+			return moveOrCount(s, o)
+		})
+		_, errs := o.SubmitInOrder(t.Context(), []order{bolts("a", -5), bolts("b", 1), bolts("c", -5), bolts("d", -1)})
+		assert.NoError(t, errors.Join(errs...))
+
+		outcomes, _ := o.SubmitInOrder(t.Context(), []order{bolts("a", -5), bolts("new", 1), bolts("c", -5)})
+		repeated, _ := errors.AsType[*strconv.NumError](outcomes[2].Result.Rejection)
+		assert.DeepEqual(t, repeated, &strconv.NumError{Num: "1", Err: errShortage})
 	})
 }
 
