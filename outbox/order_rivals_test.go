@@ -206,8 +206,8 @@ type race struct {
 	rivals            []func(reader)
 }
 
-// run returns the answer to x, and the balance at the end.
-func (r race) run(t *testing.T) (rejection, err error, cents int) {
+// run returns the balance at the end, and the answer to x.
+func (r race) run(t *testing.T) (cents int, rejection, err error) {
 	table := newTable()
 	l := newLedger(t, table, outbox.Config{})
 	l.mustCall(Payment{ID: "opening", Cents: 100})
@@ -222,7 +222,7 @@ func (r race) run(t *testing.T) (rejection, err error, cents int) {
 
 	outcomes, errs := l.overtakenBy(r.writeErr, rivals...).open(lingering).SubmitInOrder(t.Context(), r.lines)
 	x := slices.Index(r.lines, lineX)
-	return outcomes[x].Result.Rejection, errs[x], l.record().State.Cents
+	return l.record().State.Cents, outcomes[x].Result.Rejection, errs[x]
 }
 
 // inEveryRace runs check for each way in which a write fails, on keys with no, few and many rejections.
@@ -237,14 +237,14 @@ func inEveryRace(t *testing.T, name string, lines []Payment, rival func(reader),
 }
 
 func wantRepeatedRejection(t *testing.T, r race) {
-	rejection, err, cents := r.run(t)
+	cents, rejection, err := r.run(t)
 	assert.NoError(t, err)
 	assert.ErrorIs(t, rejection, outboxtest.ErrOverdrawn)
 	assert.Equal(t, cents, 120)
 }
 
 func wantFailure(t *testing.T, r race) {
-	_, err, cents := r.run(t)
+	cents, _, err := r.run(t)
 	assert.ErrorContains(t, err, "would now be applied behind later ones")
 	assert.Equal(t, failure.IsPermanent(err), false)
 	assert.Equal(t, failure.IsNotWritten(err), !errors.Is(r.writeErr, backends.ErrUnknown))
@@ -338,7 +338,7 @@ func TestARetryMayAcceptALineThatNoRivalHasRejected(t *testing.T) {
 	for name, rival := range rivals {
 		for _, lines := range [][]Payment{{lineA, lineX, lineC}, {lineA, lineX}} {
 			inEveryRace(t, fmt.Sprintf("%s/%d lines", name, len(lines)), lines, rival, func(t *testing.T, r race) {
-				rejection, err, cents := r.run(t)
+				cents, rejection, err := r.run(t)
 				assert.NoError(t, errors.Join(rejection, err))
 				assert.Equal(t, cents, 470)
 			})
