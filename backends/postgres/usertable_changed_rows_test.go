@@ -278,7 +278,7 @@ func TestAConflictIsNoChangedRow(t *testing.T) {
 		answers <- answersOf(outcomes, []error{err})
 	}()
 
-	// The first attempts give up after a moment, and the one after them would note the rival's row.
+	// The first attempts give up after a moment, and the one after them would note the rival's row. The server has no virtual time, so poll it.
 	const isStuck = `SELECT EXISTS (SELECT FROM pg_stat_activity
 		WHERE $1 = ANY (pg_blocking_pids(pid)) AND clock_timestamp() - query_start > '300 ms')`
 	for stuck := false; !stuck && len(answers) == 0; time.Sleep(10 * time.Millisecond) {

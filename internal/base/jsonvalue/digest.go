@@ -148,7 +148,7 @@ func shallow(v reflect.Value) (sum uint64) {
 
 var seed = maphash.MakeSeed()
 
-// mix is the step of wyhash. A call of package maphash would double the time of a digest.
+// mix is the step of wyhash. It takes one multiplication, and a digest needs several for each entry.
 func mix(a, b uint64) uint64 {
 	high, low := bits.Mul64(a^0xa0761d6478bd642f, b^0xe7037ed1a0b428db)
 	return high ^ low
