@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270108113533-eaa42025a42a
+	github.com/goferry/goferry v0.0.0-20270108125800-1d5f3ffd3bdf
 	modernc.org/sqlite v1.62.0
 )
 
