@@ -86,6 +86,20 @@ func encodeWithoutState(version int64, order storedOrder) []byte {
 	return rawRecord{Version: version, Order: encoded}.encode()
 }
 
+// withOrder replaces the field "order" of body. It does not encode the state again, because a marshal method may have changed it.
+func withOrder(body []byte, order storedOrder) ([]byte, error) {
+	record, err := decodeRaw(body)
+	if err != nil {
+		return nil, err
+	}
+
+	record.Order = nil
+	if order != (storedOrder{}) {
+		record.Order, _ = json.Marshal(order) // It has only numbers and valid text.
+	}
+	return record.encode(), nil
+}
+
 func unencodable(cause error) error {
 	return &refusedError{fmt.Errorf("outbox: %w: %w", backends.ErrInvalid, cause)}
 }

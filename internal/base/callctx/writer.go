@@ -3,6 +3,7 @@ package callctx
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,6 +26,10 @@ type Writer struct {
 
 	// Doubts collects those of the reads. It is a field so that a fold needs only one context.
 	Doubts Doubts
+
+	bookmark      atomic.Pointer[Bookmark] // nil unless one is on offer
+	firstBookmark Bookmark
+	offered       atomic.Bool // firstBookmark has been used.
 
 	mu         sync.Mutex
 	conflicted bool        // guarded by mu

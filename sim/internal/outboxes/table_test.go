@@ -36,11 +36,15 @@ type process struct {
 	fault    fault  // What the world has chosen for that request.
 	crashed  bool
 	observed string // All replies so far, which decide what it does next.
+
+	failed   string // Its last request, if that has met a fault.
+	repeated int    // How often it has sent its last request again.
 }
 
 // send parks, and then applies a request as the world has chosen.
 func (p *process) send(request string, apply func() (reply string, err error)) (reply string, err error) {
 	p.crashed = p.crashed || !p.yield(request)
+	p.countRepeat(request)
 
 	err = errFault
 	switch {
@@ -57,6 +61,18 @@ func (p *process) send(request string, apply func() (reply string, err error)) (
 	return reply, err
 }
 
+func (p *process) countRepeat(request string) {
+	p.repeated++
+	if request != p.failed || p.crashed {
+		p.repeated = 0
+	}
+
+	p.failed = ""
+	if p.fault != answered {
+		p.failed = request
+	}
+}
+
 // Get uses the body as its token.
 func (p *process) Get(context.Context, string) ([]byte, string, error) {
 	body, err := p.send("read the record", func() (string, error) { return p.world.body, nil })
@@ -64,6 +80,12 @@ func (p *process) Get(context.Context, string) ([]byte, string, error) {
 }
 
 func (p *process) Swap(_ context.Context, _, token string, body []byte, pending bool) (string, error) {
+	next, err := p.swap(token, body, pending)
+	p.world.repeats.commits = max(p.world.repeats.commits, p.repeated)
+	return next, err
+}
+
+func (p *process) swap(token string, body []byte, pending bool) (string, error) {
 	return p.send("swap "+token+" for "+string(body), func() (string, error) {
 		if p.world.body != token {
 			return "", backends.ErrConflict
@@ -99,6 +121,8 @@ func (p *process) Find(_ context.Context, _ string, ids []string) (map[string]st
 		}
 		return fmt.Sprint(found), nil
 	})
+
+	p.world.repeats.finds = max(p.world.repeats.finds, p.repeated)
 	return found, err
 }
 

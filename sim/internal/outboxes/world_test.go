@@ -20,6 +20,7 @@ type scenario struct {
 	cached  []string // One process with a cache submits each, as batches that are separated by spaces.
 	badRow  string   // The ID whose row always fails.
 	faults  int
+	retries int // 0 means 1.
 	config  outbox.Config
 	inOrder string // If it is set, the state must always be a prefix of it.
 
@@ -43,7 +44,11 @@ type world struct {
 	violation string
 	rebased   bool // A projection has saved its progress in a newer record.
 	guessed   bool // A commit has skipped its read.
+	repeats   repeats
 }
+
+// repeats counts how often in a row a process has sent a failed request again, at the most.
+type repeats struct{ finds, commits int }
 
 type record struct {
 	Outbox  []outbox.Entry[string]
@@ -150,13 +155,13 @@ type projection struct {
 	state string // That of the record which it was given.
 }
 
-func (p projection) Swap(ctx context.Context, key, token string, body []byte, pending bool) (string, error) {
+func (p projection) Swap(_ context.Context, _, token string, body []byte, pending bool) (string, error) {
 	w := p.world
 	state := w.decode(string(body)).State
 	w.require(state == w.decode(token).State, "a projection keeps the state")
 	w.require(pending || state == p.state, "a projection clears only the marker of its own record")
 
-	next, err := p.process.Swap(ctx, key, token, body, pending)
+	next, err := p.swap(token, body, pending)
 	w.rebased = w.rebased || (err == nil && state != p.state)
 	return next, err
 }

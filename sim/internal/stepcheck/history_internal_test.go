@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -45,6 +47,36 @@ func TestEachComparisonByItself(t *testing.T) {
 		got := s.withDefaults().play(t, sentTwice, &tally{}).broken
 		if got == nil || !strings.Contains(got.Error(), want) {
 			t.Errorf("Find %d is wrong: got %v, want %s", n+1, got, want)
+		}
+	}
+}
+
+func TestHistoriesResendCommitsWhereAnOutboxDoes(t *testing.T) {
+	t.Parallel()
+	count := func(n, _ int) (int, int, error) { return n + 1, n + 1, nil }
+	plans := plansOf(rapid.IntRange(0, 1000).AsAny())
+
+	for name, tt := range map[string]struct {
+		table   outbox.Table[int]
+		window  int
+		resends bool
+	}{
+		"the default table": {resends: true},
+		"a user's table":    {table: struct{ outbox.Table[int] }{outbox.InMemory[int]()}, resends: true},
+		"a bundled store":   {table: outbox.InMemory[int]()},
+		"a window":          {window: 100},
+	} {
+		s := Subject[int, int, int]{Write: outbox.New(strconv.Itoa, count, outbox.Config{Window: tt.window}), Table: tt.table}.withDefaults()
+
+		var reached tally
+		for seed := range 100 {
+			if broken := s.play(t, plans.Example(seed), &reached).broken; broken != nil {
+				t.Fatalf("%s, seed %d: %v", name, seed, broken)
+			}
+		}
+
+		if stored, overtaken := reached.storedResends, reached.overtakenResends; (stored > 0) != tt.resends || (overtaken > 0) != tt.resends {
+			t.Errorf("%s: got %d stored and %d overtaken resends, want some of each: %t", name, stored, overtaken, tt.resends)
 		}
 	}
 }

@@ -16,6 +16,7 @@ type paired struct {
 	record any // With type parameters, each test of a user would compile a second pipeline.
 	node   *node
 	rowsAt *node // What was committed when the rows were read.
+	resent bool  // An earlier write of this record has failed.
 }
 
 // recordOf returns the record of p, which is zero if p is.
