@@ -31,12 +31,14 @@ CONSTANTS
                       \*   write does. FALSE: only a commit does
     StepKnowsReplays, \* TRUE: an id found in the log is not appended again
     AnswersEarly,     \* FALSE. TRUE: says Projected right after the commit
+    Resends,          \* FALSE. TRUE, as in an outbox: a commit that met a
+                      \*   fault may be sent again without a new read
     Resume            \* TRUE. FALSE: nobody ever re-reads a pending record
 
 ASSUME /\ Marker \in {"flag", "watermark"}
        /\ ClearFence \subseteq {"version", "marker"}
        /\ CommitFence \subseteq {"version", "marker"}
-       /\ {RowsConditional, ClearWaits, ClearBumps, StepKnowsReplays, AnswersEarly, Resume}
+       /\ {RowsConditional, ClearWaits, ClearBumps, StepKnowsReplays, AnswersEarly, Resends, Resume}
               \subseteq BOOLEAN
 
 VARIABLES
@@ -263,13 +265,23 @@ Sweep(s) ==
 (***************************************************************************)
 Sent(w) == network' \in {network, network (+) SetToBag({w})}
 
+\* The process keeps the record that it has read, so earlier copies of its
+\* commit may still be on the network. A read that goes on after a failed
+\* request needs no step: it is a Read that is followed late by its Commit.
+Resend(p) ==
+    /\ Resends
+    /\ proc[p].at = "commit"
+    /\ proc[p].left > 0
+    /\ proc' = [proc EXCEPT ![p].left = @ - 1]
+    /\ UNCHANGED told
+
 Fault(p) ==
     /\ faults > 0
     /\ faults' = faults - 1
     /\ \E w \in WritesOf(p) :
         /\ Sent(w)
         /\ IF w.kind = "row" THEN AfterRow(p, w.id, proc[p].failed \cup {w.id})
-                             ELSE GiveUpOrRetry(p)
+                             ELSE GiveUpOrRetry(p) \/ Resend(p)
     /\ UNCHANGED <<record, view, asks, crashes>>
 
 \* Between two rows as well, with the next one on the network or not.
@@ -384,6 +396,12 @@ NoRowFoundPresent ==
 
 NoLateRowLands ==
     [][Deliver => view' = view]_vars
+
+\* A commit is about to be sent again although a copy of it is on the network.
+NoSecondCopy ==
+    [][~\E p \in All : /\ proc[p].at = "commit" /\ proc'[p].at = "commit"
+                        /\ network' = network (+) SetToBag({CommitOf(p)})
+                        /\ proc'[p].left < proc[p].left]_vars
 
 NoClearRefused ==
     [][~\E p \in All : Clear(p) /\ record' = record]_vars
