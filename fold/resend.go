@@ -29,7 +29,7 @@ type failedWrite[S any] struct{ read, next S }
 
 // mayGoOn reports whether the next attempt may use what a read with these notes has returned.
 //
-// The failure may have been a failover, which loses what is not confirmed. No fence covers the rows that the read has found.
+// The failure may have been a failover, which loses what is not confirmed.
 func (c *call[R, E, K, I, ID, S, O]) mayGoOn(notes callctx.Notes) bool {
 	return c.resends() && !c.progress.hasRivals && len(notes.Confirmations) == 0
 }

@@ -24,11 +24,9 @@ type resendableError[S, Row any] struct {
 
 func (e *resendableError[S, Row]) Unwrap() error { return e.error }
 
-// mayResend reports whether the same commit may still succeed after it has failed with err. That is false on a [Store], which
-// knows what its errors mean.
+// mayResend reports whether the same commit may still succeed after it has failed with err.
 func mayResend(err error) bool {
-	_, unknown := errors.AsType[*unknownError](err)
-	return unknown && isTransient(err) && !failure.IsNotWritten(err) && !failure.IsConflict(err)
+	return isTransient(err) && !failure.IsNotWritten(err) && !failure.IsConflict(err)
 }
 
 // toResend is the ToResend of the fold's memory.

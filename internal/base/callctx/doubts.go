@@ -8,6 +8,7 @@ import (
 // Doubts collects the reasons why the result of a read cannot be given to a caller as it is. A store notes them during
 // the read, and the code that has asked for the read resolves them if it is going to answer without a write. A write that
 // succeeds resolves them at no cost: it is fenced on the record, and is durable only after all that the read has seen.
+// The exception is a key without a record: see [FoundNoRecord].
 //
 // It is safe for concurrent use, because a user's read function may make its requests in parallel.
 type Doubts struct {
@@ -20,6 +21,7 @@ type Notes struct {
 	Confirmations Confirmations // See [ConfirmLater].
 	FoundLater    []any         // See [FoundLater].
 	FoundInRecord []any         // See [FoundInRecord].
+	NoRecord      bool          // See [FoundNoRecord].
 }
 
 // Confirmations each wait until what one read has seen is as durable as an acknowledged write.
@@ -85,6 +87,12 @@ func FoundInRecord[ID comparable](ctx context.Context, ids []ID) {
 			n.FoundInRecord = append(n.FoundInRecord, id)
 		}
 	})
+}
+
+// FoundNoRecord notes that a read with ctx, which needs a confirmation, has found no record. A failover changes every fence,
+// but such a key has none. So its write can succeed although rows that were found later are lost.
+func FoundNoRecord(ctx context.Context) {
+	note(ctx, func(n *Notes) { n.NoRecord = true })
 }
 
 // note applies add to the Doubts of ctx, and reports whether it has one.
