@@ -28,7 +28,7 @@ var (
 // Refusing compares outboxes with a loop on a store that answers 429. Its program must call [ServeIfChild] first.
 var Refusing = suite.Section{
 	Name:    "quota-refusing",
-	Suites:  refusingSuites([]string{"loop", "outbox", "outbox" + withLimiter, "outbox" + withRetry, "Atomic" + withRetry}, inFixedWindows, rowByRow),
+	Suites:  refusingSuites([]string{"outbox", "outbox" + withLimiter, "outbox" + withRetry, "Atomic", "Atomic" + withRetry, "loop"}, inFixedWindows, rowByRow),
 	Rounds:  5,
 	Summary: summarizeRefusing,
 	Virtual: true,
@@ -76,9 +76,15 @@ func refusingRound(w workload, contender string, seed uint64) round {
 	}
 }
 
+// summarizeRefusing has a row for each contender. The workloads would make one table too wide.
 func summarizeRefusing(t *report.Tables, r suite.Result) {
+	table := "inputs/s of 60 callers"
+	if slices.Contains([]string{job.Name, afterSpike.Name, inFixedWindows.Name, rowByRow.Name}, r.Workload) {
+		table = "inputs/s"
+	}
+
 	for _, c := range r.Contenders {
-		t.Row("inputs/s", r.Workload).Set(c, rateCell(r, c))
+		t.Row(table, c).Set(r.Workload, rateCell(r, c))
 	}
 }
 

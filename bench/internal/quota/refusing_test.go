@@ -35,14 +35,14 @@ func wantRetryKeepsUp(t *testing.T, pipeline string, w workload, maxRefused floa
 	t.Errorf("got no round with 0.85 of the tuned rate, at most 2 %% failed calls, and at most %v refused requests per served one", maxRefused)
 }
 
-// The manual says that an outbox collapses without a remedy, that the loop wins on many keys, and that Atomic catches up.
+// The manual says that an outbox keeps half its rate without a remedy, that the loop wins on many keys, and that Atomic catches up.
 func TestRatesOnManyKeysOfAStoreThatRefuses(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		contender   string
 		least, most float64 // Inputs a second.
 	}{
-		{"outbox", 0, 2},
+		{"outbox", 4, 9},
 		{"outbox" + withLimiter, 11, 14},
 		{"outbox" + withRetry, 11, 14},
 		{"loop", 17, 23},
