@@ -74,6 +74,7 @@ const (
 	causeCredentials = "the credentials were rejected; the key may be revoked or expired, or the clock wrong: create a new key or log in again"
 	causeCertificate = "the TLS certificate cannot be verified; install the CA certificates (ca-certificates) or set SSL_CERT_FILE"
 	causeDisabled    = "the Sheets API is disabled in the project of the credentials; run gcloud services enable sheets.googleapis.com"
+	causeProject     = "the credentials need a quota project that they may use; run gcloud auth application-default set-quota-project, or set GOOGLE_CLOUD_QUOTA_PROJECT"
 	causeScope       = "the credentials lack a scope; request " + sheetsv4.SpreadsheetsScope
 	causeNotShared   = "no access; share the spreadsheet with the account's email address as an editor"
 	causeNotFound    = "no such spreadsheet; the id is the part of its URL after /d/"
@@ -110,6 +111,9 @@ func classify(e *googleapi.Error) (Kind, string) {
 		if strings.HasPrefix(e.Message, "This operation is not supported for this document") {
 			return Denied, causeOffice
 		}
+		if lacksQuotaProject(e) {
+			return Denied, causeProject
+		}
 		return Refused, ""
 	case http.StatusRequestEntityTooLarge:
 		return Refused, ""
@@ -117,6 +121,8 @@ func classify(e *googleapi.Error) (Kind, string) {
 		return Denied, causeCredentials
 	case http.StatusForbidden:
 		switch {
+		case lacksQuotaProject(e):
+			return Denied, causeProject
 		case strings.Contains(e.Body, `"SERVICE_DISABLED"`):
 			return Denied, causeDisabled
 		case strings.Contains(e.Body, `"ACCESS_TOKEN_SCOPE_INSUFFICIENT"`):
@@ -129,6 +135,13 @@ func classify(e *googleapi.Error) (Kind, string) {
 		return Throttled, causeQuota
 	}
 	return Unclear, ""
+}
+
+// lacksQuotaProject reports whether the credentials name no project to be billed, or one that is closed to them or
+// deleted. Only the message tells the first case from a disabled API.
+func lacksQuotaProject(e *googleapi.Error) bool {
+	return strings.Contains(e.Body, `"USER_PROJECT_DENIED"`) ||
+		strings.Contains(e.Body, `"SERVICE_DISABLED"`) && strings.Contains(e.Message, "requires a quota project")
 }
 
 // transportFailure classifies an error without a response of the Sheets API.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -126,5 +127,27 @@ func TestRanges(t *testing.T) {
 	}
 	for _, tt := range tests {
 		assert.Equal(t, tt.got, tt.want)
+	}
+}
+
+func TestAQuotaProjectHasItsOwnRemedy(t *testing.T) {
+	t.Parallel()
+	tests := []struct {
+		status                int
+		message, reason, want string
+	}{
+		{403, "The sheets.googleapis.com API requires a quota project, which is not set by default.", "SERVICE_DISABLED", "set-quota-project"},
+		{403, "Caller does not have required permission to use project demo.", "USER_PROJECT_DENIED", "set-quota-project"},
+		{400, "Project 'projects/demo' not found or deleted.", "USER_PROJECT_DENIED", "set-quota-project"},
+		{403, "Google Sheets API has not been used in project 1 before or it is disabled.", "SERVICE_DISABLED", "services enable"},
+	}
+
+	for _, tt := range tests {
+		body := fmt.Sprintf(`{"error": {"code": %d, "message": %q, "details": [{"reason": %q}]}}`, tt.status, tt.message, tt.reason)
+		_, err := (&answering{status: tt.status, body: body}).client(t).Read(t.Context(), "A1")
+
+		if f, ok := errors.AsType[*grid.Failure](err); !ok || f.Kind != grid.Denied || !strings.Contains(f.Cause, tt.want) {
+			t.Errorf("%s: got %#v, want %s", tt.message, err, tt.want)
+		}
 	}
 }
