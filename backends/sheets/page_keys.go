@@ -139,7 +139,7 @@ func (s *keyScan) nextRequest() keyRequest {
 	}
 
 	rows := s.irregularRows(r.first)
-	spans, covered := firstSpans(rows, s.sizer.rows(), maxRanges)
+	spans, covered := firstSpans(rows, s.sizer.rows(), rangesPerRead(s.ref.title))
 	r.irregular, r.partial = spans, covered < len(rows)
 	r.ranges = endRanges(s.ref, columns, r.first)
 	for _, span := range spans {

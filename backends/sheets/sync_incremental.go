@@ -83,7 +83,7 @@ func (s syncer) readChanged(ctx context.Context) (from, to *table, err error) {
 	canonical, visible := s.readers(slices.Sorted(maps.Keys(changes)))
 	for range 3 { // The headers, the keys, the rows. A process that synced last needs only the rows.
 		a, b := canonical.ranges(), visible.ranges()
-		if max(len(a), len(b)) > maxRuns {
+		if len(a) > maxRuns || len(b) > min(maxRuns, rangesPerRead(s.tab.Title)) {
 			break
 		}
 		view, err := s.queue.readAtIn(ctx, s.st, grid.Formulas, append(a, b...))

@@ -298,7 +298,7 @@ func changesSpan(first, last int) string { return fmt.Sprint(changesRange(first)
 // readVisibleAt reads the header and further ranges of the visible sheet, as of the turn's commit.
 func (c *syncCall) readVisibleAt(ctx context.Context, s syncer, detail grid.Detail, ranges []string) (*grid.Tab, error) {
 	var all *grid.Tab
-	for some := range slices.Chunk(ranges, maxRanges) {
+	for some := range slices.Chunk(ranges, rangesPerRead(s.tab.Title)) {
 		view, err := s.queue.readAtIn(ctx, s.st, detail, append(some, grid.RowRange(s.tab.Title, 1)))
 		if grid.Rejected(err) {
 			_, err := s.queue.readAt(ctx, s.st, nil) // A stale view is no reason for a scan.

@@ -11,7 +11,7 @@ import (
 )
 
 // maxDueSpans is how many separate spans of the visible sheet one turn reads. That takes three requests.
-const maxDueSpans = 3*maxRanges - 2
+func maxDueSpans(title string) int { return 3*rangesPerRead(title) - 2 }
 
 // writeDue syncs as many due keys as one turn may.
 func (c *syncCall) writeDue(ctx context.Context, s syncer) (syncStep, error) {
@@ -78,7 +78,7 @@ func (c *syncCall) nextDue(canonical *places) ([]string, rowSpans) {
 		}
 		slices.Sort(rows)
 
-		spans := joinSpans(slices.Compact(rows), maxDueSpans)
+		spans := joinSpans(slices.Compact(rows), maxDueSpans(c.visibleRef().title))
 		if n <= 1 || spans.countAbove(last) <= 2*maxRows {
 			return slices.Sorted(slices.Values(keys[:n])), spans
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"net/url"
 	"slices"
 
 	"github.com/goferry/goferry/backends/sheets/internal/grid"
@@ -26,11 +27,17 @@ type Selection struct {
 }
 
 const (
-	// maxRanges is how many ranges fit the URL of a read.
+	// maxRanges is how many ranges fit the URL of a read, if they are on internal sheets.
 	maxRanges = 100
 	// selectTries bounds the attempts after failures that may or may not be transient.
 	selectTries = 3
 )
+
+// rangesPerRead is [maxRanges] for a sheet that people have named. One letter of its title can take nine bytes of the URL.
+func rangesPerRead(title string) int {
+	const urlBytes, bytesBesideTitle = 10_000, 30
+	return min(maxRanges, urlBytes/(bytesBesideTitle+len(url.QueryEscape(grid.Quote(title)))))
+}
 
 // ReadRows returns the selected rows by table, all as of one commit. Keys without a row are omitted.
 // Values and errors are those of [Queue.ReadCanonical].
