@@ -278,6 +278,24 @@ func TestKeyFileWithBOM(t *testing.T) {
 	}
 }
 
+func TestABinaryKeyFileIsNoKey(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "key.p12")
+	assert.Must(t, os.WriteFile(path, []byte("\x30\x82\x09\xc8"), 0o600))
+
+	_, _, err := readKey(path)
+	assert.Contains(t, fmt.Sprint(err), "is not the key of")
+}
+
+func TestImportOfMissingValues(t *testing.T) {
+	inShop(t, func(s shop) {
+		const file = "id,note\na,x\nb,NA\n"
+		s.wantImport(0, "first in line 3; -missing", file)
+		s.wantImport(0, "1 rows written, 1 unchanged", file, "-missing", "NA")
+		s.want(0, "a,,,x\nb,,,\n", "export", "-table", "Items")
+	})
+}
+
 func TestTerminalEscapesControlCharacters(t *testing.T) {
 	t.Parallel()
 	var screen bytes.Buffer
@@ -296,10 +314,11 @@ func TestImportNamesTheFlagForAmountsAndDates(t *testing.T) {
 	t.Run("date", func(t *testing.T) {
 		inShop(t, func(s shop) {
 			const file = "id,sold\na,31/01/2024\n"
-			s.wantImport(1, "-dates day-first", file, "-type", "sold=date")
-			s.wantImport(1, "nor a month-first date", file, "-type", "sold=date", "-dates", "month-first")
+			s.wantImport(1, "-dates day-first", "id,sold\na,01/02/2024\n", "-type", "sold=date")
+			s.wantImport(1, "no such month-first date", file, "-type", "sold=date", "-dates", "month-first")
 			s.wantImport(0, "1 rows written", file, "-type", "sold=date", "-dates", "day-first")
 			s.want(0, "2024-01-31T00:00:00Z", "export", "-table", "Items")
+			s.wantImport(0, `column "note" looks like a date, but is stored as text; -type "note=date"`, "id,note\na,04 MAR 2026\n")
 		})
 	})
 }

@@ -35,9 +35,10 @@ func csvCommands(connect connector) []*cli.Command {
 			&cli.StringFlag{Name: "dates", Usage: "the `ORDER`, day-first or month-first, of dates such as 01/02/2024"},
 			&cli.StringSliceFlag{Name: "type", Usage: "`COLUMN=TYPE` reads a column as text, number, bool or date"},
 			&cli.StringSliceFlag{Name: "allow-blank", Usage: "accept blanks in a `COLUMN` of numbers, bools or dates that has none"},
+			&cli.StringFlag{Name: "missing", Usage: "read `TEXT` without quotes, such as NA or NULL, as a blank"},
 			&cli.BoolFlag{Name: "trim", Usage: "remove the spaces around text"},
-			&cli.BoolFlag{Name: "skip-unknown", Usage: "ignore columns that the table lacks"},
-			&cli.StringFlag{Name: "encoding", Usage: "the `NAME` of an encoding other than UTF-8, UTF-16 and Windows-1252"},
+			&cli.BoolFlag{Name: "skip-unknown", Usage: "ignore columns that the table lacks, or that have no header"},
+			&cli.StringFlag{Name: "encoding", Usage: "the `NAME` of an encoding other than UTF-8, such as windows-1252"},
 		},
 		Action: on(connect, importCSV),
 	}, {
@@ -87,10 +88,10 @@ func exportCSV(ctx context.Context, s *session) error {
 }
 
 // readText is [csvfile.ReadText] for a path.
-func readText(path, encoding string) (text, used string, err error) {
+func readText(path, encoding string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return "", "", err
+		return "", err
 	}
 	defer file.Close()
 	return csvfile.ReadText(file, encoding)
@@ -102,12 +103,9 @@ func (s *session) openCSV(table sheets.Table) (*csvfile.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, encoding, err := readText(s.Args().First(), s.String("encoding"))
+	text, err := readText(s.Args().First(), s.String("encoding"))
 	if err != nil {
 		return nil, err
-	}
-	if !s.IsSet("encoding") && !strings.HasPrefix(encoding, "utf") {
-		fmt.Fprintf(s.Root().ErrWriter, "reading the file as %s; -encoding selects another encoding\n", encoding)
 	}
 	file, err := csvfile.Open(text, table.Columns, table.Key, opts)
 	if err == nil && file.Skipped > 0 {
@@ -132,6 +130,7 @@ func (s *session) csvOptions(table sheets.Table) (csvfile.Options, error) {
 		}
 		opts.Types[column] = t
 	}
+	opts.Missing = s.String("missing")
 	opts.Declared, opts.AllowBlank = table.Types, s.StringSlice("allow-blank")
 	for _, column := range opts.AllowBlank {
 		if !slices.Contains(table.Columns, column) {

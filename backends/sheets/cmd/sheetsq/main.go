@@ -23,6 +23,7 @@ import (
 	sheetsv4 "google.golang.org/api/sheets/v4"
 
 	"github.com/goferry/goferry/backends/sheets"
+	"github.com/goferry/goferry/backends/sheets/internal/csvfile"
 )
 
 func main() {
@@ -185,10 +186,10 @@ func hideKeyFile(err error, file string) error {
 
 // readKey reads a key file, which Windows tools may have saved with a byte order mark or as UTF-16.
 func readKey(path string) (option.CredentialsType, []byte, error) {
-	text, _, err := readText(path, "")
+	text, err := readText(path, "")
 	if open, ok := errors.AsType[*os.PathError](err); ok && (strings.Contains(path, "{") || len(path) > 255) { // It is the key itself.
 		return "", nil, fmt.Errorf("-credentials takes the name of a key file, not its contents: %w", open.Err)
-	} else if err != nil {
+	} else if err != nil && !errors.Is(err, csvfile.ErrEncoding) { // What is not text is no key.
 		return "", nil, fmt.Errorf("-credentials: %w", err)
 	}
 	var key struct{ Type option.CredentialsType }

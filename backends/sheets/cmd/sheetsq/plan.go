@@ -27,6 +27,7 @@ type plan struct {
 	batches            [][]sheets.Transaction
 	changed, unchanged int
 	padded             int               // the first line that writes text with spaces around it, 0 for none
+	missing            int               // the first line that writes text such as NA, 0 for none
 	total              int               // the line of a new row that looks like a sum, 0 for none
 	asText             map[string]string // by column: a warning about the first value that is kept as text
 }
@@ -35,6 +36,9 @@ type plan struct {
 func (p plan) warn(w io.Writer) {
 	if p.padded > 0 {
 		fmt.Fprintf(w, "warning: spaces around text are kept, first in line %d; -trim removes them\n", p.padded)
+	}
+	if p.missing > 0 {
+		fmt.Fprintf(w, "warning: text such as NA or NULL is kept, first in line %d; -missing reads it as a blank\n", p.missing)
 	}
 	for _, column := range slices.Sorted(maps.Keys(p.asText)) {
 		fmt.Fprintf(w, "warning: %s\n", p.asText[column])
@@ -128,6 +132,9 @@ func (p *planner) add(r csvfile.Record) error {
 		}
 		if text, _ := row[name].(string); text != strings.TrimSpace(text) {
 			p.padded = cmp.Or(p.padded, r.Line)
+		}
+		if row[name] != nil && p.file.MayBeMissing(r, i) {
+			p.missing = cmp.Or(p.missing, r.Line)
 		}
 	}
 	if len(row) == 0 {

@@ -58,6 +58,9 @@ func Open(text string, columns []string, key string, opts Options) (*File, error
 			}
 		}
 	}
+	if best == nil && strings.Contains(text, "\x00") { // UTF-16 without a mark can pass as UTF-8.
+		return nil, fmt.Errorf("the file is %w or -encoding utf-16le", ErrEncoding)
+	}
 	if best == nil {
 		return nil, fmt.Errorf("the file lacks the key column, %q: no header in its first rows names it", key)
 	}
@@ -165,18 +168,29 @@ func (f *File) align(r Record) ([]string, error) {
 		switch named := i < len(f.Columns) && !blank(f.header.Fields[i]); {
 		case named && i >= len(r.Fields):
 			return nil, fmt.Errorf("line %d ends before column %.50q", r.Line, f.header.Fields[i])
-		case !named && i < len(r.Fields) && !blank(r.Fields[i]):
+		case named, i >= len(r.Fields), blank(r.Fields[i]):
+		case f.followsLastHeader(i):
 			return nil, fmt.Errorf("line %d: field %d has no header; a value that contains %q needs quotes", r.Line, i+1, f.body.delimiter)
+		case !f.opts.SkipUnknown: // Such as the row numbers of pandas and R.
+			return nil, fmt.Errorf("line %d: field %d has no header; -skip-unknown ignores it", r.Line, i+1)
 		}
 	}
 	fields := make([]string, len(f.Columns))
 	copy(fields, r.Fields)
-	if f.opts.Trim {
-		for i := range fields {
+	for i := range fields {
+		if f.opts.Trim {
 			fields[i] = strings.TrimSpace(fields[i])
+		}
+		if fields[i] == f.opts.Missing && !slices.Contains(r.quoted, i) {
+			fields[i] = ""
 		}
 	}
 	return fields, nil
+}
+
+// followsLastHeader reports whether no field from i on has a header. A value there may be part of the one before it.
+func (f *File) followsLastHeader(i int) bool {
+	return i >= len(f.header.Fields) || !slices.ContainsFunc(f.header.Fields[i:], func(header string) bool { return !blank(header) })
 }
 
 func blank(text string) bool { return strings.TrimSpace(text) == "" }

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 	"pgregory.net/rapid"
 
@@ -25,7 +24,7 @@ var columns = []string{"id", "v"}
 
 // read returns the cells of column v of a file, as they would replace the stored rows in order.
 func read(file string, stored []sheets.Row, opts csvfile.Options) (cells []any, err error) {
-	text, _, err := csvfile.ReadText(strings.NewReader(file), "")
+	text, err := csvfile.ReadText(strings.NewReader(file), "")
 	if err != nil {
 		return nil, err
 	}
@@ -70,21 +69,20 @@ func TestDialects(t *testing.T) {
 	}
 	delimited := func(d string) string { return strings.Replace(plain, ",", d, 3) }
 	tests := map[string]string{
-		"plain":          plain,
-		"semicolons":     "sep=;\n" + delimited(";"),
-		"tabs":           delimited("\t"),
-		"padded":         delimited(", "),
-		"partly padded":  strings.Replace(plain, ",", ", ", 2),
-		"header":         " ID,V\u00a0" + plain[4:],
-		"title":          "Report: id; all,\n\n" + plain,
-		"empty rows":     strings.Replace(plain, "\n", "\n,\n\n \n", 2) + ",,\n",
-		"empty columns":  strings.Replace(plain, "\n", ",,\n", 2),
-		"CR":             strings.Replace(plain, "\n", "\r", 2),
-		"CRLF":           strings.TrimSuffix(strings.Replace(plain, "\n", "\r\n", 2), "\n"),
-		"BOM":            in(unicode.UTF8BOM),
-		"UTF-16":         in(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)),
-		"UTF-16, no BOM": in(unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)),
-		"Windows-1252":   in(charmap.Windows1252),
+		"plain":         plain,
+		"semicolons":    "sep=;\n" + delimited(";"),
+		"tabs":          delimited("\t"),
+		"padded":        delimited(", "),
+		"partly padded": strings.Replace(plain, ",", ", ", 2),
+		"header":        " ID,V\u00a0" + plain[4:],
+		"title":         "Report: id; all,\n\n" + plain,
+		"empty rows":    strings.Replace(plain, "\n", "\n,\n\n \n", 2) + ",,\n",
+		"empty columns": strings.Replace(plain, "\n", ",,\n", 2),
+		"CR":            strings.Replace(plain, "\n", "\r", 2),
+		"CRLF":          strings.TrimSuffix(strings.Replace(plain, "\n", "\r\n", 2), "\n"),
+		"BOM":           in(unicode.UTF8BOM),
+		"UTF-16":        in(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)),
+		"UTF-16BE":      in(unicode.UTF16(unicode.BigEndian, unicode.UseBOM)),
 	}
 	for name, file := range tests {
 		if got, err := read(file, nil, csvfile.Options{}); err != nil || !reflect.DeepEqual(got, []any{"Zoë €", "x,;\"\r\ny"}) {
@@ -162,7 +160,7 @@ func TestErrorsNameThePlace(t *testing.T) {
 		{nil, "id,v,V", "twice"},
 		{nil, "id,other", `"other", is not in the table`},
 		{nil, "v\nsecret", "lacks the key column"},
-		{nil, "id,v\na,é\nb,\xe9", "line 3 is not valid utf-8"},
+		{nil, "id,v\na,é\nb,\xe9", "line 3 is not valid text"},
 		{nil, "PK\x03\x04", "save it as CSV"},
 		{nil, "\ufeff", "empty"},
 	}
@@ -240,7 +238,8 @@ func TestDeclaredTypes(t *testing.T) {
 		{declared: "time", field: "45351", stored: 45000.0, want: 45351.0},
 		{declared: "time", field: "45351", asked: csvfile.Number, want: 45351.0},
 		{declared: "time", field: "2024", err: `-type "v=number"`},
-		{declared: "time", field: "20240229", stored: 45000.0, err: "dates"},
+		{declared: "time", field: "20240229", stored: 45000.0, want: 45351.0},
+		{declared: "time", field: "20240230", stored: 45000.0, err: "dates"},
 		{declared: "of a later release", field: "1.10", want: 1.1},
 	}
 	for _, tt := range tests {

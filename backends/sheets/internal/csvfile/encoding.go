@@ -2,13 +2,15 @@ package csvfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const (
@@ -16,51 +18,35 @@ const (
 	bom          = "\ufeff"
 )
 
-// ReadText reads a file in the named encoding, or detects UTF-8, UTF-16 or Windows-1252 if the name is
-// empty. It returns the text without a byte order mark, and the encoding that it used.
-func ReadText(r io.Reader, name string) (text, used string, err error) {
+// ErrEncoding means that a file is damaged, or has another encoding than the one that it was read in.
+var ErrEncoding = errors.New("not valid text; save the file as UTF-8, or name its encoding, as in -encoding windows-1252")
+
+// ReadText reads a file in the encoding that its byte order mark gives, or else in the named one, by default UTF-8.
+// It returns the text without the mark.
+func ReadText(r io.Reader, name string) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxFileBytes+1))
 	switch {
 	case err != nil:
-		return "", "", err
+		return "", err
 	case len(data) > maxFileBytes:
-		return "", "", fmt.Errorf("the file is larger than %d MB", maxFileBytes>>20)
+		return "", fmt.Errorf("the file is larger than %d MB", maxFileBytes>>20)
 	case bytes.HasPrefix(data, []byte("PK\x03\x04")), bytes.HasPrefix(data, []byte("\xd0\xcf\x11\xe0")):
-		return "", "", errors.New("the file is a workbook or an archive; save it as CSV")
-	case name == "":
-		name = detect(data)
+		return "", errors.New("the file is a workbook or an archive; save it as CSV")
 	}
-	text, err = decode(data, name)
-	return strings.TrimLeft(text, bom), name, err
-}
 
-func detect(data []byte) string {
-	multibyte := func(r rune) bool { return r >= utf8.RuneSelf && r != utf8.RuneError }
-	switch {
-	case bytes.HasPrefix(data, []byte("\xff\xfe")), len(data) > 1 && data[1] == 0:
-		return "utf-16le"
-	case bytes.HasPrefix(data, []byte("\xfe\xff")), len(data) > 1 && data[0] == 0:
-		return "utf-16be"
-	case utf8.Valid(data), bytes.ContainsFunc(data, multibyte): // Damaged UTF-8 must not pass as another encoding.
-		return "utf-8"
-	}
-	return "windows-1252"
-}
-
-func decode(data []byte, name string) (string, error) {
-	encoding, err := htmlindex.Get(name)
+	encoding, err := htmlindex.Get(cmp.Or(name, "utf-8"))
 	if err != nil {
 		return "", fmt.Errorf("-encoding %s: no such encoding", name)
 	}
-	text, err := encoding.NewDecoder().Bytes(data)
+	text, _, err := transform.Bytes(unicode.BOMOverride(encoding.NewDecoder()), data)
 	if err != nil {
 		return "", err
 	}
-	// Decoders replace invalid input with U+FFFD, which a file may also contain.
-	if before, _, found := bytes.Cut(text, []byte("\ufffd")); found {
-		if again, _ := encoding.NewEncoder().Bytes(text); !bytes.Equal(again, data) {
-			return "", fmt.Errorf("line %d is not valid %s; name the encoding with -encoding", 1+bytes.Count(before, []byte("\n")), name)
-		}
+
+	// Decoders replace invalid input with U+FFFD, which a valid file in UTF-8 may also contain.
+	isUTF8 := utf8.Valid(text) && bytes.HasSuffix(data, text)
+	if at := bytes.IndexRune(text, utf8.RuneError); at >= 0 && !isUTF8 {
+		return "", fmt.Errorf("line %d is %w", 1+lineEnds(string(text[:at])), ErrEncoding)
 	}
 	return string(text), nil
 }

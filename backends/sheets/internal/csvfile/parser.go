@@ -69,11 +69,13 @@ type Options struct {
 	AllowBlank []string
 	// Decimal is "point", "comma", or "" to accept only numbers whose meaning is clear.
 	Decimal string
-	// Dates is "day-first", "month-first", or "" to accept only ISO dates.
+	// Dates is "day-first", "month-first", or "" to accept only dates whose order is clear.
 	Dates string
+	// Missing is what the file has for a missing value, such as NA. With quotes it is text.
+	Missing string
 	// Trim removes the spaces around every value.
 	Trim bool
-	// SkipUnknown ignores the columns that the table lacks.
+	// SkipUnknown ignores the columns that the table lacks, and those without a header before the last that has one.
 	SkipUnknown bool
 }
 
@@ -151,6 +153,8 @@ func (p *Parser) Cell(r Record, i int, old any) (any, error) {
 	cell, err := p.cell(c, p.field(r, i), old)
 	switch {
 	case err == nil && cell != nil && cell == old: // Nothing is written.
+	case p.file.MayBeMissing(r, i) && (err != nil || c.asked == "" && p.file.quotesHeader()):
+		err = missingError(r.Fields[i], p.file.Columns[i], err == nil)
 	case err == nil:
 		err = cmp.Or(storable(r.Fields[i]), c.constraint.check(cell))
 	case plainAmount(r.Fields[i]) != r.Fields[i] && c.asked == "" && cmp.Or(c.declared, c.stored) == Number:
@@ -183,9 +187,9 @@ func (p *Parser) cell(c column, field string, old any) (any, error) {
 		return p.as(c.asked, c, text)
 	case text == Format(old) && p.decimal != "comma", field == old && field[0] == '=':
 		return old, nil
-	case c.declared == Date && typeOf(literal(text)) == Number:
-		if c.stored != Number && c.stored != mixed { // It may be a year, or a date without separators.
-			return nil, fmt.Errorf("the value is not an ISO date; if it is the number of a date cell, set -type %q", c.constraint.name+"=number")
+	case c.declared == Date && typeOf(literal(text)) == Number && !looksLikeDate(text):
+		if c.stored != Number && c.stored != mixed { // It may be a year, or a Unix time.
+			return nil, fmt.Errorf("the value is a number, not a date; if it is the number of a date cell, set -type %q", c.constraint.name+"=number")
 		}
 		return literal(text), nil
 	case c.declared != "":
@@ -226,7 +230,7 @@ func (p *Parser) number(text string) (float64, error) {
 	commaSeparated, hasComma := p.file.body.delimiter[0] == ',', strings.Contains(text, ",")
 	switch {
 	case !byPoint && !byComma:
-		if _, isDate := serial.Parse(text); isDate {
+		if looksLikeDate(text) {
 			return 0, errors.New("the column holds numbers; if they are date cells, set -type COLUMN=date")
 		}
 		return 0, errors.New("the value is not a number, has leading zeros, or has more digits than a cell keeps")
@@ -240,25 +244,12 @@ func (p *Parser) number(text string) (float64, error) {
 
 func parseBool(text string) (bool, error) {
 	switch strings.ToLower(text) {
-	case "true", "yes", "1":
+	case "true", "t", "yes", "y", "1":
 		return true, nil
-	case "false", "no", "0":
+	case "false", "f", "no", "n", "0":
 		return false, nil
 	}
 	return false, errors.New("the value is neither true nor false")
-}
-
-// parseLocalDate reads a date such as 31/01/2024 or 1.31.2024, with an optional time, as UTC.
-func parseLocalDate(text, order string) (time.Time, bool) {
-	date := map[string]string{"day-first": "2/1/2006", "month-first": "1/2/2006"}[order]
-	for _, separator := range []string{"/", ".", "-"} {
-		for _, clock := range []string{"", " 15:04", " 15:04:05", " 3:04 PM", " 3:04:05 PM"} {
-			if t, err := time.Parse(strings.ReplaceAll(date, "/", separator)+clock, text); err == nil {
-				return t, true
-			}
-		}
-	}
-	return time.Time{}, false
 }
 
 // KeptAsText returns what field i of a record looks like, Number or Date, if it is stored as text only
@@ -272,28 +263,8 @@ func (p *Parser) KeptAsText(r Record, i int, cell any) Type {
 	if looksLikeAmount(text) {
 		return Number
 	}
-	if _, ok := parseLocalDate(text, p.file.opts.Dates); ok && p.file.opts.Dates != "" {
+	if _, readable := serial.Parse(text); !readable && looksLikeDate(text) {
 		return Date
 	}
 	return ""
-}
-
-// parseDate returns RFC 3339 text, or a date cell if that is wanted and loses nothing.
-func parseDate(text, order string, asCell bool) (any, error) {
-	t, ok := serial.Parse(text)
-	if !ok && order != "" {
-		if t, ok = parseLocalDate(text, order); !ok {
-			return nil, fmt.Errorf("the value is neither an ISO date nor a %s date with a four-digit year", order)
-		}
-	}
-	if !ok {
-		return nil, errors.New("the value is not an ISO date such as 2024-01-31 or 2024-01-31T09:30:00Z; for 31/01/2024, set -dates day-first or month-first")
-	}
-	if days, exact := serial.Days(t); asCell && exact {
-		return days, nil
-	}
-	if typeOf(text) == Date {
-		return text, nil
-	}
-	return t.Format(time.RFC3339Nano), nil
 }

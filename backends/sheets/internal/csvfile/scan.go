@@ -25,6 +25,7 @@ type scanner struct {
 func (s *scanner) next() (Record, error) {
 	var fields []string
 	for s.rest != "" {
+		s.rest = strings.TrimLeft(s.rest, bom) // Files that were joined have a mark each.
 		line, empty := s.line, true
 		fields = fields[:0]
 		var quoted []int
@@ -91,9 +92,13 @@ func (s *scanner) quoted() (string, error) {
 		end += n + 2
 	}
 	field := s.rest[1 : end-1]
-	s.line += strings.Count(field, "\n") + strings.Count(field, "\r") - strings.Count(field, "\r\n")
+	s.line += lineEnds(field)
 	if s.rest = s.rest[end:]; !blank(s.bare()) {
 		return "", errors.New("text follows the closing quote; a quote inside a value must be doubled")
 	}
 	return strings.ReplaceAll(field, `""`, `"`), nil
+}
+
+func lineEnds(text string) int {
+	return strings.Count(text, "\n") + strings.Count(text, "\r") - strings.Count(text, "\r\n")
 }

@@ -45,9 +45,11 @@ func Write(w io.Writer, columns []string, rows []sheets.Row, forExcel bool) erro
 	return err
 }
 
-// needsQuotes reports whether encoding/csv would quote a field. Its writer cannot quote other ones.
+// needsQuotes reports whether encoding/csv would quote a field, or the scanner would drop its beginning. The writer of
+// encoding/csv cannot quote other ones.
 func needsQuotes(field string) bool {
-	return strings.ContainsAny(field, ",\"\r\n") || strings.IndexFunc(field, unicode.IsSpace) == 0 || field == `\.`
+	return strings.ContainsAny(field, ",\"\r\n") || strings.IndexFunc(field, unicode.IsSpace) == 0 || field == `\.` ||
+		strings.HasPrefix(field, bom)
 }
 
 func quote(field string, asked bool) string {

@@ -1,0 +1,26 @@
+package csvfile
+
+import (
+	"fmt"
+	"slices"
+)
+
+// missingMarks are what R and databases write for a missing value. Each can also be text: NA is the code of Namibia.
+var missingMarks = []string{"NA", "NULL", `\N`}
+
+// MayBeMissing reports whether field i of a record is a usual mark of a missing value, although the options name none.
+func (f *File) MayBeMissing(r Record, i int) bool {
+	return f.opts.Missing == "" && slices.Contains(missingMarks, r.Fields[i]) && !slices.Contains(r.quoted, i)
+}
+
+// quotesHeader reports whether the header has quotes without needing them. A program that writes those, as R does,
+// quotes all text, so a mark without quotes is unlikely to be text.
+func (f *File) quotesHeader() bool { return len(f.header.quoted) > 0 }
+
+func missingError(mark, column string, mayBeText bool) error {
+	err := fmt.Errorf(`the value may stand for a missing one; to read it as a blank, set -missing "%s"`, mark)
+	if mayBeText {
+		return fmt.Errorf("%w; to store it as text, set -type %q", err, column+"=text")
+	}
+	return err
+}
