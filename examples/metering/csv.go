@@ -12,6 +12,10 @@ import (
 	"strings"
 	"unicode"
 
+	xunicode "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/runes"
+	"golang.org/x/text/transform"
+
 	"github.com/goferry/goferry"
 )
 
@@ -22,10 +26,9 @@ type reader struct {
 }
 
 func newReader(file io.Reader) (*reader, error) {
-	text := bufio.NewReader(file)
-	if mark, _ := text.Peek(3); string(mark) == "\uFEFF" { // Excel starts UTF-8 with a byte order mark.
-		_, _ = text.Discard(3)
-	}
+	// A byte order mark selects UTF-16, and files that were joined have one each. Invalid bytes become U+FFFD.
+	marks := runes.Predicate(func(r rune) bool { return r == '\uFEFF' })
+	text := bufio.NewReader(transform.NewReader(file, transform.Chain(xunicode.BOMOverride(transform.Nop), runes.Remove(marks))))
 	r := &reader{csv: csv.NewReader(text)}
 	start, _ := text.Peek(text.Size())
 	if i := bytes.IndexAny(start, ",;\t"); i >= 0 {
@@ -72,6 +75,9 @@ func (r *reader) read(n int) (requests []goferry.Request[int64], lines []int, _ 
 		line, _ := r.csv.FieldPos(0)
 		if cells[r.id] == "" || cells[r.customer] == "" || strings.ContainsFunc(cells[r.customer], unicode.IsControl) {
 			return requests, lines, fmt.Errorf("line %d: id or customer is empty, or customer has a control character", line)
+		}
+		if strings.ContainsRune(cells[r.id]+cells[r.customer], unicode.ReplacementChar) {
+			return requests, lines, fmt.Errorf("line %d: id or customer is not valid text: save the file as UTF-8", line)
 		}
 		units, err := strconv.ParseUint(cells[r.units], 10, 63)
 		if err != nil {

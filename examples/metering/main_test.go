@@ -78,9 +78,12 @@ func TestFiles(t *testing.T) {
 		header + "\n1,a,1.000\n":       `line 3: units is "1.000"`,
 		header + "1,a,1,000\n":         "line 2: wrong number of fields",
 		header + "1,,1\n":              "line 2: id or customer is empty",
-		header + "1,\xe9,1\n":          "line 2: ",
+		header + "1,\xe9,1\n":          "line 2: id or customer is not valid text",
 		header + "1,a,1\n1,a,2\n":      `line 3: ferry: key "a": not written: goferry: the ID was used for a different command`,
 		header + "1,a,1\n2,a,9223372036854775807\n": "line 3: the total would overflow",
+
+		"\uFEFF" + header + "1,a,5\n\uFEFF1,a,5\n\uFEFF\"2\",a,1\n":                     "a\t6\n",
+		"\xff\xfe" + strings.Join(strings.Split(header+"1,a,5\n", ""), "\x00") + "\x00": "a\t5\n",
 	} {
 		database, path := write(t, file)
 		var got strings.Builder
