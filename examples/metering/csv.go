@@ -52,12 +52,13 @@ func newReader(file io.Reader) (*reader, error) {
 	return r, nil
 }
 
-// next returns the cells of the next row that has any, without surrounding spaces.
+// next returns the cells of the next row that has any, without surrounding spaces. A no-break space, which
+// comes with text from a web page, becomes an ordinary one.
 func (r *reader) next() ([]string, error) {
 	for {
 		cells, err := r.csv.Read() // Its errors name the line.
 		for i := range cells {
-			cells[i] = strings.TrimSpace(cells[i])
+			cells[i] = strings.TrimSpace(strings.ReplaceAll(cells[i], "\u00a0", " "))
 		}
 		if strings.Join(cells, "") != "" || err != nil && !errors.Is(err, csv.ErrFieldCount) {
 			return cells, err
@@ -79,7 +80,7 @@ func (r *reader) read(n int) (requests []goferry.Request[int64], lines []int, _ 
 		if strings.ContainsRune(cells[r.id]+cells[r.customer], unicode.ReplacementChar) {
 			return requests, lines, fmt.Errorf("line %d: id or customer is not valid text: save the file as UTF-8", line)
 		}
-		units, err := strconv.ParseUint(cells[r.units], 10, 63)
+		units, err := strconv.ParseUint(strings.TrimSuffix(cells[r.units], ".0"), 10, 63) // pandas may write 7 as 7.0.
 		if err != nil {
 			return requests, lines, fmt.Errorf("line %d: units is %q: want only digits, and less than 2^63", line, cells[r.units])
 		}

@@ -2,9 +2,9 @@
 //
 //	go run . /tmp/usage.db usage.csv
 //
-// The file has the columns id, customer and units. Customers are compared exactly, and each ID of a
-// customer counts once. So the program can be killed and run again at any time, also on a file that
-// overlaps an earlier one.
+// The file has the columns id, customer and units. Customers are compared letter by letter, and each
+// ID of a customer counts once. So the program can be killed and run again at any time, also on a file
+// that overlaps an earlier one.
 package main
 
 import (

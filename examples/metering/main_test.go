@@ -82,6 +82,8 @@ func TestFiles(t *testing.T) {
 		header + "1,a,1\n1,a,2\n":      `line 3: ferry: key "a": not written: goferry: the ID was used for a different command`,
 		header + "1,a,1\n2,a,9223372036854775807\n": "line 3: the total would overflow",
 
+		header + "1,a b,2.0\n2,a\u00a0b,3\n": "a b\t5\n",
+
 		"\uFEFF" + header + "1,a,5\n\uFEFF1,a,5\n\uFEFF\"2\",a,1\n":                     "a\t6\n",
 		"\xff\xfe" + strings.Join(strings.Split(header+"1,a,5\n", ""), "\x00") + "\x00": "a\t5\n",
 	} {
