@@ -33,7 +33,7 @@ func TestALongTitleMakesNoURLTooLong(t *testing.T) {
 		changes, distance int
 	}{
 		"incremental": {title: strings.Repeat("表", 100), changes: 15, distance: 30},
-		"paged":       {title: "Заказы нашего магазина за прошлый год", blankRows: 12_000, changes: 140, distance: 4},
+		"paged":       {title: "Заказы нашего магазина за прошлый год", blankRows: 12_000, changes: 100, distance: 6},
 		"gaps":        {title: strings.Repeat("表", 100), blankRows: 12_000, gaps: 40, changes: 40, distance: 12},
 	}
 
@@ -57,7 +57,9 @@ func TestALongTitleMakesNoURLTooLong(t *testing.T) {
 					e.Tab(tt.title).InsertRows(5+12*i, 1)
 				}
 			})
-			assert.Must(w, q.SyncProjection(w.Context(), tt.title))
+			first := sheets.Update("first/1", tt.title, "id", 1, sheets.Row{"id": nthKey(1), "name": "y", "_version": 2})
+			w.applied(q, sheets.Transaction{ID: "first", Tasks: []sheets.Task{first}})
+			assert.Must(w, q.SyncProjection(w.Context(), tt.title)) // It compares all rows, so that the next need not.
 
 			tx := sheets.Transaction{ID: "scattered"}
 			for i := 1; i <= tt.changes; i++ {
