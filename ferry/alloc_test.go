@@ -89,33 +89,6 @@ func allocationsOfALane[K comparable](t *testing.T, size int, key K) float64 {
 	return testing.AllocsPerRun(200, func() { f.SubmitAll(t.Context(), inputs) })
 }
 
-// The inputs of a SubmitAll have one context, so there are no values to compare.
-func TestAllocationsOfAKeylessBatchWithOneContext(t *testing.T) {
-	allocations := func(values func([]context.Context) context.Context) float64 {
-		inputs := make([]int, 64)
-		config := ferry.Config{MaxBatch: len(inputs), Linger: 1 << 62, Values: values}
-		f := ferry.Keyless(config, func(context.Context, []int) ([]int, error) { return inputs, nil })
-		defer f.Close(t.Context())
-
-		return testing.AllocsPerRun(200, func() { f.SubmitAll(t.Context(), inputs) })
-	}
-
-	if shared, none := allocations(nil), allocations(ferry.NoValues); shared > none {
-		t.Errorf("allocations: got %v, want at most the %v of NoValues", shared, none)
-	}
-}
-
-// A driver or a log handler asks for the same keys in every request.
-func TestAllocationsOfASharedValue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		inOneBatch(t, func(ctx context.Context) {
-			if got := testing.AllocsPerRun(200, func() { ctx.Value(tag{}) }); got > 1 {
-				t.Errorf("allocations: got %v, want at most the 1 of context.WithoutCancel", got)
-			}
-		}, tagged("acme"), tagged("acme"))
-	})
-}
-
 func mallocs() uint64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

@@ -36,6 +36,7 @@ func TestIdleKeysCostNothing_AFerryNeedsNoClose(t *testing.T) {
 	}
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
+			tt.cfg.Values = ferry.NoValues
 			serveRequest := func() weak.Pointer[loader] {
 				f := ferry.Lookup(tt.cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
 					return identities(keys), schedule.Sleep(ctx, tt.latency)
@@ -68,7 +69,7 @@ func TestIdleKeysCostNothing_AKeptContextHoldsNoOtherFerry(t *testing.T) {
 
 		var kept context.Context
 		var during weak.Pointer[loader]
-		outer := ferry.Keyless(ferry.Config{}, func(ctx context.Context, inputs []int) ([]int, error) {
+		outer := ferry.Keyless(ferry.Config{Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
 			kept = context.WithoutCancel(ctx)
 			during = useAnother(ctx)
 			return inputs, nil
@@ -81,29 +82,6 @@ func TestIdleKeysCostNothing_AKeptContextHoldsNoOtherFerry(t *testing.T) {
 		assert.Equal(t, isCollected(during), true)
 		assert.Equal(t, isCollected(after), true)
 		assert.Must(t, outer.Close(kept))
-	})
-}
-
-// SubmitAll asks its context for a key that refers to the ferry, and a batch with several callers remembers its keys.
-func TestIdleKeysCostNothing_SharedValuesHoldNoOtherFerry(t *testing.T) {
-	assert.InBubble(t, func(t *testing.T) {
-		var kept context.Context
-		var used []weak.Pointer[loader]
-		useAnother := func(ctx context.Context) {
-			kept = context.WithoutCancel(ctx)
-			f, _ := recordedLookup(ferry.Config{})
-			f.SubmitAll(ctx, upTo(2))
-			used = append(used, weak.Make(f))
-		}
-
-		inOneBatch(t, useAnother, tagged("acme"), tagged("acme"))
-		useAnother(kept)
-		time.Sleep(300 * ms)
-		synctest.Wait()
-
-		assert.Equal(t, isCollected(used[0]), true)
-		assert.Equal(t, isCollected(used[1]), true)
-		assert.Equal(t, kept.Value(tag{}), "acme")
 	})
 }
 

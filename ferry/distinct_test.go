@@ -12,6 +12,7 @@ import (
 // recordedLookup returns a lookup whose calls take a second, and their recorder.
 func recordedLookup(cfg ferry.Config) (*loader, *recorder[int]) {
 	r := &recorder[int]{}
+	cfg.Values = ferry.NoValues
 	return ferry.Lookup(cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
 		keys, err := r.call(ctx, keys)
 		return identities(keys), err
@@ -69,7 +70,7 @@ func TestLookups_ABatchEndsAtTheFirstDistinctInputTooMany(t *testing.T) {
 func TestLookups_OnlyQueuedInputsEndTheLinger(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		store := &pickyStore{err: errTooLarge}
-		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Minute}, store.getMany).CountDistinct()
+		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Minute, Values: ferry.NoValues}, store.getMany).CountDistinct()
 		f.SubmitAll(t.Context(), []int{1, 1, poison})
 		began := time.Now()
 

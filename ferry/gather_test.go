@@ -327,7 +327,7 @@ func TestGathering_ALaneStaysUnderAnArrivingInput(t *testing.T) {
 
 func TestGathering_KeylessFerriesIgnoreIt(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		lanes := ferry.Keyless(ferry.Config{GatherBelow: time.Hour}, func(_ context.Context, calls []int) ([]int, error) {
+		lanes := ferry.Keyless(ferry.Config{GatherBelow: time.Hour, Values: ferry.NoValues}, func(_ context.Context, calls []int) ([]int, error) {
 			time.Sleep(time.Duration(calls[0]) * slowCall)
 			return calls, nil
 		})

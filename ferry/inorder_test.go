@@ -239,8 +239,8 @@ func TestAFerryWithoutOrderRefusesSubmitInOrder(t *testing.T) {
 	unused := func(context.Context, []string) ([]int, error) { panic("sent") }
 	inputs := []string{"a1", "a2"}
 
-	_, keyless := ferry.Keyless(ferry.Config{}, unused).SubmitInOrder(t.Context(), inputs)
-	_, lookup := ferry.Lookup(ferry.Config{}, func(context.Context, []string) (map[string]int, error) { panic("sent") }).
+	_, keyless := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, unused).SubmitInOrder(t.Context(), inputs)
+	_, lookup := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(context.Context, []string) (map[string]int, error) { panic("sent") }).
 		SubmitInOrder(t.Context(), inputs)
 	_, ranked := ferry.PerKey(ferry.Config{}, keyOf, func(context.Context, string, []string) ([]string, error) { panic("sent") }).
 		WithRank(func(string) int64 { return 0 }).

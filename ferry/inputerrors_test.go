@@ -18,7 +18,7 @@ func TestErrorsOfSingleInputs_EachGetsItsOwn(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var log logged
 		calls := 0
-		f := ferry.Lookup(ferry.Config{Observer: ferry.LogObserver(log.logger())}, func(context.Context, []int) (map[int]int, error) {
+		f := ferry.Lookup(ferry.Config{Observer: ferry.LogObserver(log.logger()), Values: ferry.NoValues}, func(context.Context, []int) (map[int]int, error) {
 			calls++
 			return map[int]int{1: 10, 2: 20}, ferry.InputErrors{nil, errTooLarge, errBoom, nil}
 		})
@@ -72,7 +72,7 @@ func TestErrorsOfSingleInputs_ResultsThatCannotBeMatchedFailTheBatch(t *testing.
 				}
 			}
 
-			keyless := ferry.Keyless(ferry.Config{}, func(_ context.Context, inputs []int) ([]int, error) {
+			keyless := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
 				if !tt.withOutputs {
 					return nil, tt.err
 				}
@@ -81,7 +81,7 @@ func TestErrorsOfSingleInputs_ResultsThatCannotBeMatchedFailTheBatch(t *testing.
 			_, errs := keyless.SubmitAll(t.Context(), []int{1, 2})
 			check("Keyless", errs)
 
-			lookup := ferry.Lookup(ferry.Config{}, func(_ context.Context, inputs []int) (map[int]int, error) {
+			lookup := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(_ context.Context, inputs []int) (map[int]int, error) {
 				if !tt.withOutputs {
 					return nil, tt.err
 				}
@@ -98,7 +98,7 @@ func TestErrorsOfSingleInputs_ResultsThatCannotBeMatchedFailTheBatch(t *testing.
 // Otherwise the input that has failed would be reported as missing.
 func TestErrorsOfSingleInputs_ALookupThatReordersItsInputsGetsNoWrongAnswer(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := ferry.Lookup(ferry.Config{}, func(_ context.Context, inputs []int) (map[int]int, error) {
+		f := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(_ context.Context, inputs []int) (map[int]int, error) {
 			slices.Sort(inputs)
 			return map[int]int{2: 2}, ferry.InputErrors{errBoom, nil}
 		})
@@ -130,7 +130,7 @@ func TestErrorsOfSingleInputs_ARetryLoopDoesNotRepeatWrittenInputs(t *testing.T)
 
 func TestErrorsOfSingleInputs_DuplicatesShareAnErrorThatComesWithoutAMap(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := ferry.Lookup(ferry.Config{}, func(context.Context, []int) (map[int]int, error) {
+		f := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(context.Context, []int) (map[int]int, error) {
 			return nil, ferry.InputErrors{errBoom, errTooLarge}
 		})
 
@@ -159,7 +159,7 @@ func TestErrorsOfSingleInputs_ABatchWithSomeOutputsRaisesTheLimit(t *testing.T) 
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			results := []error{context.DeadlineExceeded, tt.errs}
 			var sizes []int
-			f := ferry.Keyless(ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) ([]int, error) {
+			f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
 				sizes = append(sizes, len(inputs))
 				if len(sizes) > len(results) {
 					return inputs, nil

@@ -59,7 +59,7 @@ func upTo(n int) []int {
 func TestKeylessBatches_InputsCollectWhileAllSlotsAreBusy(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{MaxInFlight: 2}, r.call)
+		f := ferry.Keyless(ferry.Config{MaxInFlight: 2, Values: ferry.NoValues}, r.call)
 
 		submitInTurn(t.Context(), f, 1, 2, 3, 3)
 
@@ -72,7 +72,7 @@ func TestKeylessBatches_InputsCollectWhileAllSlotsAreBusy(t *testing.T) {
 func TestKeylessBatches_SubmitAllFillsEverySlot(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{}, r.call)
+		f := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, r.call)
 		inputs, began := upTo(64*256), time.Now()
 
 		outs, errs := f.SubmitAll(t.Context(), inputs)
@@ -90,7 +90,7 @@ func TestKeylessSubmitAllReportsEachInput(t *testing.T) {
 		var r recorder[int]
 		var rejected int
 		observer := ferry.Observer{Overloaded: func(any, ferry.Bound) { rejected++ }}
-		f := ferry.Keyless(ferry.Config{MaxQueuedWeight: 5, Observer: observer}, r.call).WithWeight(func(n int) int { return n })
+		f := ferry.Keyless(ferry.Config{MaxQueuedWeight: 5, Observer: observer, Values: ferry.NoValues}, r.call).WithWeight(func(n int) int { return n })
 
 		_, errs := f.SubmitAll(t.Context(), []int{2, 6, 2, 2, 1})
 
@@ -107,7 +107,7 @@ func TestKeylessSubmitAllReportsEachInput(t *testing.T) {
 func TestKeylessInputDoesNotLingerAfterWaitingForASlot(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Linger: 100 * time.Millisecond}, r.call)
+		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Linger: 100 * time.Millisecond, Values: ferry.NoValues}, r.call)
 		began := time.Now()
 
 		submitInTurn(t.Context(), f, 1)
@@ -132,7 +132,7 @@ func TestKeylessKeepsItsThroughputUnderOverload(t *testing.T) {
 
 func overloadKeyless(t *testing.T, giveUpAfter func(context.Context, time.Duration) (context.Context, context.CancelFunc)) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := ferry.Keyless(ferry.Config{MaxInFlight: 2, MaxBatch: 10}, func(_ context.Context, inputs []int) ([]int, error) {
+		f := ferry.Keyless(ferry.Config{MaxInFlight: 2, MaxBatch: 10, Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
 			time.Sleep(100 * time.Millisecond)
 			return inputs, nil
 		})
@@ -173,7 +173,7 @@ func overloadKeyless(t *testing.T, giveUpAfter func(context.Context, time.Durati
 func TestKeylessStalledCallsGiveUpTheirSlots(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, StallAfter: 100 * time.Millisecond}, r.call)
+		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, StallAfter: 100 * time.Millisecond, Values: ferry.NoValues}, r.call)
 
 		submitInTurn(t.Context(), f, 1, 2)
 		time.Sleep(150 * time.Millisecond)
@@ -186,7 +186,7 @@ func TestKeylessStalledCallsGiveUpTheirSlots(t *testing.T) {
 // A pipeline inside a keyless call has committed the inputs of one key at most, so it cannot answer for the batch.
 func TestKeylessCallersGetNoProvisionalAnswers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		cfg := ferry.Config{StallAfter: time.Second, BatchTimeout: time.Second}
+		cfg := ferry.Config{StallAfter: time.Second, BatchTimeout: time.Second, Values: ferry.NoValues}
 		f := ferry.Keyless(cfg, func(ctx context.Context, inputs []int) ([]int, error) {
 			callProgress, _ := callctx.CallProgressOf(ctx)
 			assert.Equal(t, callProgress.CanDetach(), false)
@@ -204,10 +204,10 @@ func TestKeylessCallersGetNoProvisionalAnswers(t *testing.T) {
 func TestOtherFormsRejectMisuse(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{}, r.call)
+		f := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, r.call)
 		assert.Panics(t, "Keyless: call is nil", func() { ferry.Keyless[int, int](ferry.Config{}, nil) })
 		assert.Panics(t, "Lookup: call is nil", func() { ferry.Lookup[int, int](ferry.Config{}, nil) })
-		assert.Panics(t, "Config.Linger", func() { ferry.Keyless(ferry.Config{Linger: -1}, r.call) })
+		assert.Panics(t, "Config.Linger", func() { ferry.Keyless(ferry.Config{Linger: -1, Values: ferry.NoValues}, r.call) })
 		assert.Panics(t, "rank is nil", func() { f.WithRank(nil) })
 		assert.Panics(t, "weigh is nil", func() { f.WithWeight(nil) })
 		assert.Panics(t, "not a Lookup", func() { f.CountDistinct() })
@@ -226,7 +226,7 @@ func TestRankedKeylessFerryUnderContention(t *testing.T) {
 	t.Parallel()
 	const slots = 3
 	var running atomic.Int64
-	cfg := ferry.Config{MaxInFlight: slots, MaxBatch: 4, MaxQueued: 8, Overflow: ferry.Wait}
+	cfg := ferry.Config{MaxInFlight: slots, MaxBatch: 4, MaxQueued: 8, Overflow: ferry.Wait, Values: ferry.NoValues}
 	f := ferry.Keyless(cfg, func(_ context.Context, inputs []int) ([]int, error) {
 		assert.Equal(t, running.Add(1) <= slots, true)
 		defer running.Add(-1)

@@ -300,7 +300,7 @@ func TestBatchFormation_TheLingerBeginsInTheQueue(t *testing.T) {
 			time.Sleep(time.Duration(seconds) * time.Second)
 			return 1
 		}
-		f := ferry.Keyless(ferry.Config{Linger: time.Second}, r.call).WithWeight(weighSlowly)
+		f := ferry.Keyless(ferry.Config{Linger: time.Second, Values: ferry.NoValues}, r.call).WithWeight(weighSlowly)
 
 		go f.SubmitAll(t.Context(), []int{0, 2})
 		time.Sleep(2500 * time.Millisecond)

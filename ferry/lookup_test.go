@@ -23,7 +23,7 @@ func TestLookups_EachCallerGetsTheResultOfItsInput(t *testing.T) {
 		maxBatch := rapid.IntRange(1, 20).Draw(t, "MaxBatch")
 		namesCulprit := rapid.Bool().Draw(t, "namesCulprit")
 
-		f := ferry.Lookup(ferry.Config{MaxBatch: maxBatch}, func(_ context.Context, distinct []int) (map[int]int, error) {
+		f := ferry.Lookup(ferry.Config{MaxBatch: maxBatch, Values: ferry.NoValues}, func(_ context.Context, distinct []int) (map[int]int, error) {
 			values := map[int]int{100: 1} // Nobody has asked for this one.
 			for i, n := range distinct {
 				switch {
@@ -61,7 +61,7 @@ func TestLookups_EachCallerGetsTheResultOfItsInput(t *testing.T) {
 func TestLookupSplitsAtTheInputThatTheCallNames(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Lookup(ferry.Config{MaxInFlight: 1}, func(ctx context.Context, distinct []int) (map[int]int, error) {
+		f := ferry.Lookup(ferry.Config{MaxInFlight: 1, Values: ferry.NoValues}, func(ctx context.Context, distinct []int) (map[int]int, error) {
 			_, _ = r.call(ctx, distinct)
 			if i := slices.Index(distinct, -1); i >= 0 {
 				return nil, &divisible{culprit: i}
@@ -80,7 +80,7 @@ func TestLookupSplitsAtTheInputThatTheCallNames(t *testing.T) {
 func TestLookups_AnInputNeverJoinsARunningCall(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		version := 0
-		f := ferry.Lookup(ferry.Config{MaxInFlight: 1}, func(context.Context, []string) (map[string]int, error) {
+		f := ferry.Lookup(ferry.Config{MaxInFlight: 1, Values: ferry.NoValues}, func(context.Context, []string) (map[string]int, error) {
 			version++
 			time.Sleep(time.Second)
 			return map[string]int{"k": version}, nil
@@ -97,7 +97,7 @@ func TestLookups_AnInputNeverJoinsARunningCall(t *testing.T) {
 
 func TestLookupInputThatCannotBeAMapKeyFailsAlone(t *testing.T) {
 	t.Parallel()
-	f := ferry.Lookup(ferry.Config{}, func(context.Context, []any) (map[any]int, error) { return map[any]int{"a": 1}, nil })
+	f := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(context.Context, []any) (map[any]int, error) { return map[any]int{"a": 1}, nil })
 
 	results, errs := f.SubmitAll(t.Context(), []any{math.NaN(), "a", []int{1}, nil})
 

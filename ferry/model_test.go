@@ -1121,6 +1121,10 @@ func (m *machine) open(f form) {
 	weight := func(id int) int { return m.parcel(id).weight }
 	rank := func(id int) int64 { return m.parcel(id).rank }
 
+	if f.keyless || f.lookup {
+		m.cfg.Values = ferry.NoValues
+	}
+
 	if f.lookup {
 		lookup := ferry.Lookup(m.cfg, m.lookUp).WithWeight(weight)
 		if f.ranked {

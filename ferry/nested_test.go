@@ -41,9 +41,9 @@ func TestPoisonAcrossKeys_NestedLoadersHaveALinearCost(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		const size = 256
 		store := &pickyStore{err: errTooLarge}
-		third := ferry.Lookup(ferry.Config{}, store.getMany)
-		second := ferry.Lookup(ferry.Config{}, func(ctx context.Context, keys []int) (map[int]int, error) { return loadFrom(ctx, third, keys) })
-		first := ferry.Lookup(ferry.Config{}, func(ctx context.Context, keys []int) (map[int]int, error) { return loadFrom(ctx, second, keys) })
+		third := ferry.Lookup(ferry.Config{Values: ferry.FirstCaller}, store.getMany)
+		second := ferry.Lookup(ferry.Config{Values: ferry.FirstCaller}, func(ctx context.Context, keys []int) (map[int]int, error) { return loadFrom(ctx, third, keys) })
+		first := ferry.Lookup(ferry.Config{Values: ferry.FirstCaller}, func(ctx context.Context, keys []int) (map[int]int, error) { return loadFrom(ctx, second, keys) })
 		ctx := countingContext{t.Context(), &atomic.Int64{}}
 
 		found, errs := first.SubmitAll(ctx, upTo(size))
@@ -59,6 +59,7 @@ func TestPoisonAcrossKeys_NestedLoadersHaveALinearCost(t *testing.T) {
 
 // mutualLoaders returns two loaders that look a positive key up by asking the other for its negation.
 func mutualLoaders(cfg ferry.Config) (pair [2]*loader) {
+	cfg.Values = ferry.NoValues
 	for i := range pair {
 		pair[i] = ferry.Lookup(cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
 			time.Sleep(10 * ms)

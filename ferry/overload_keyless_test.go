@@ -14,7 +14,7 @@ import (
 
 // openForm returns a ferry of the given form whose store manages 100 inputs a second.
 func openForm(form string) (traffic.Submit, func(context.Context) error) {
-	batches := ferry.Config{MaxInFlight: 2, MaxBatch: 25}
+	batches := ferry.Config{MaxInFlight: 2, MaxBatch: 25, Values: ferry.NoValues}
 	call := func(ctx context.Context, keys []int) ([]int, error) { return keys, schedule.Sleep(ctx, 500*ms) }
 
 	switch form {
@@ -64,7 +64,7 @@ func TestKeylessBatches_PatientCallersDoNotLowerTheGoodput(t *testing.T) {
 func TestKeylessBatches_ABatchHasThePatientInputsAndThenTheNewest(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, MaxBatch: 3}, r.call)
+		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, MaxBatch: 3, Values: ferry.NoValues}, r.call)
 		hasty, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancel()
 

@@ -98,7 +98,7 @@ func TestPoisonAcrossKeys_APipelineFailsOnlyForThePoisonKey(t *testing.T) {
 			if rejected == "read" {
 				getMany = picky.getMany
 			}
-			cfg := ferry.Config{MaxInFlight: 2, MaxBatch: 100, Linger: ms}
+			cfg := ferry.Config{MaxInFlight: 2, MaxBatch: 100, Linger: ms, Values: ferry.NoValues}
 			env := sharedRequests{ferry.Lookup(cfg, getMany), ferry.Keyless(cfg, picky.putOrDivide)}
 			lanes := ferry.PerKey(ferry.Config{MaxInFlight: 256}, same, write.Provide(env).Call)
 
@@ -176,11 +176,11 @@ func TestPoisonAcrossKeys_WhichErrorsSplitABatch(t *testing.T) {
 			}
 			store := &pickyStore{err: tt.err}
 
-			keyless := ferry.Keyless(ferry.Config{}, store.putMany)
+			keyless := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, store.putMany)
 			_, errs := keyless.SubmitAll(t.Context(), inputs)
 			check(errs, tt.keyless)
 
-			lookup := ferry.Lookup(ferry.Config{}, store.getMany)
+			lookup := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, store.getMany)
 			_, errs = lookup.SubmitAll(t.Context(), inputs)
 			check(errs, tt.lookup)
 
@@ -206,7 +206,7 @@ func TestPoisonAcrossKeys_EarlierChunksAreNotWrittenAgain(t *testing.T) {
 		for returning, outputsOf := range outputs {
 			assert.RunInBubble(t, name+", "+returning, func(t *testing.T) {
 				var written []int
-				f := ferry.Keyless(ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) ([]int, error) {
+				f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
 					for chunk := range slices.Chunk(inputs, 2) {
 						if slices.Contains(chunk, poison) {
 							return outputsOf(written, inputs), errTooLarge
@@ -234,7 +234,7 @@ func TestPoisonAcrossKeys_ADivisibleErrorSplitsWhateverTheOutputs(t *testing.T) 
 	inputs := []int{1, 2, poison, 4}
 	for _, outputs := range []int{0, 1, len(inputs)} {
 		assert.RunInBubble(t, fmt.Sprint(outputs, " outputs"), func(t *testing.T) {
-			f := ferry.Keyless(ferry.Config{}, func(_ context.Context, batch []int) ([]int, error) {
+			f := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, func(_ context.Context, batch []int) ([]int, error) {
 				if slices.Contains(batch, poison) {
 					return make([]int, min(outputs, len(batch))), splittable{errTooLarge}
 				}
@@ -257,7 +257,7 @@ func TestPoisonAcrossKeys_DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
 			inputs = append(inputs, key, poison)
 		}
 		store := &pickyStore{err: errTooLarge}
-		f := ferry.Lookup(ferry.Config{}, store.getMany)
+		f := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, store.getMany)
 
 		_, errs := f.SubmitAll(t.Context(), inputs)
 
@@ -272,8 +272,8 @@ func TestPoisonAcrossKeys_ALookupSplitsForTheErrorOfAnother(t *testing.T) {
 	t.Parallel()
 	for name, err := range map[string]error{"permanent": errTooLarge, "divisible too": splittable{errTooLarge}} {
 		assert.RunInBubble(t, name, func(t *testing.T) {
-			inner := ferry.Lookup(ferry.Config{}, (&pickyStore{err: err}).getMany)
-			outer := ferry.Lookup(ferry.Config{}, func(ctx context.Context, keys []int) (map[int]int, error) {
+			inner := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, (&pickyStore{err: err}).getMany)
+			outer := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(ctx context.Context, keys []int) (map[int]int, error) {
 				_, errs := inner.SubmitAll(ctx, keys)
 				return identities(keys), cmp.Or(errs...)
 			})
@@ -296,7 +296,7 @@ func (splittable) Divisible() bool { return true }
 func TestPoisonAcrossKeys_ALookupRecoversFromSplittingEverything(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		began := time.Now()
-		f := ferry.Lookup(ferry.Config{MaxInFlight: 2, MaxBatch: 100}, func(_ context.Context, keys []int) (map[int]int, error) {
+		f := ferry.Lookup(ferry.Config{MaxInFlight: 2, MaxBatch: 100, Values: ferry.NoValues}, func(_ context.Context, keys []int) (map[int]int, error) {
 			time.Sleep(100 * ms)
 			if time.Since(began) < 5*time.Second {
 				return nil, errTooLarge
@@ -322,7 +322,7 @@ func TestPoisonAcrossKeys_AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
 			assert.Equal(t, is, b.Split)
 			divisible = append(divisible, is)
 		}}
-		f := ferry.Lookup(ferry.Config{MaxInFlight: 1, Observer: observer}, (&pickyStore{err: errTooLarge}).getMany)
+		f := ferry.Lookup(ferry.Config{MaxInFlight: 1, Observer: observer, Values: ferry.NoValues}, (&pickyStore{err: errTooLarge}).getMany)
 
 		f.SubmitAll(t.Context(), []int{poison, 1})
 
@@ -335,9 +335,9 @@ func TestPoisonAcrossKeys_AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
 func TestALookupsErrorDoesNotSplitAnOuterWrite(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		store := &pickyStore{err: &divisible{culprit: 0}}
-		reads := ferry.Lookup(ferry.Config{}, store.getMany)
+		reads := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, store.getMany)
 		calls := 0
-		writes := ferry.Keyless(ferry.Config{}, func(ctx context.Context, _ []int) ([]int, error) {
+		writes := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, func(ctx context.Context, _ []int) ([]int, error) {
 			calls++
 			return nil, assert.Err(reads.Submit(ctx, poison))
 		})

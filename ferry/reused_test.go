@@ -86,7 +86,7 @@ func leaveLookup(t *testing.T, f *ferry.Ferry[struct{}, accountName, ferry.Found
 func TestALookupOutlivesTheFirstCallerOfAKey(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		proceed := make(chan struct{})
-		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Hour}, func(_ context.Context, keys []accountName) (map[accountName]int, error) {
+		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Hour, Values: ferry.NoValues}, func(_ context.Context, keys []accountName) (map[accountName]int, error) {
 			<-proceed
 			assert.EqualSlices(t, keys, []accountName{"ann"})
 			return map[accountName]int{keys[0]: 1}, nil
@@ -106,7 +106,7 @@ func TestALookupOutlivesTheFirstCallerOfAKey(t *testing.T) {
 
 func TestCountDistinctOutlivesTheCallersOfAKey(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Hour}, func(context.Context, []accountName) (map[accountName]int, error) {
+		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Hour, Values: ferry.NoValues}, func(context.Context, []accountName) (map[accountName]int, error) {
 			return nil, nil
 		}).CountDistinct()
 

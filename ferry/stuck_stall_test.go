@@ -169,7 +169,7 @@ func TestShrinkingBatches_AfterACallThatIgnoresItsDeadline(t *testing.T) {
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			var sizes []int
-			f := ferry.Keyless(ferry.Config{MaxInFlight: 1, BatchTimeout: time.Second}, func(_ context.Context, inputs []int) ([]int, error) {
+			f := ferry.Keyless(ferry.Config{MaxInFlight: 1, BatchTimeout: time.Second, Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
 				sizes = append(sizes, len(inputs))
 				if len(sizes) > 1 {
 					return inputs, nil

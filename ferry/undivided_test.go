@@ -18,7 +18,7 @@ import (
 func TestPoisonAcrossKeys_RetriesGetPastARefusalThatDoesNotSplit(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		store := &pickyStore{err: errTooLarge}
-		f := ferry.Keyless(ferry.Config{}, store.putMany)
+		f := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, store.putMany)
 		inputs := upTo(256)
 
 		_, errs := f.SubmitAll(t.Context(), inputs)
@@ -45,7 +45,7 @@ func TestPoisonAcrossKeys_RetriesGetPastARefusalThatDoesNotSplit(t *testing.T) {
 func TestPoisonAcrossKeys_AFoldResolvesARefusalThatDoesNotSplit(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		writes := map[int]int{}
-		cfg := ferry.Config{MaxInFlight: 1, Linger: ms}
+		cfg := ferry.Config{MaxInFlight: 1, Linger: ms, Values: ferry.NoValues}
 		putEach := func(_ context.Context, keys []int) ([]int, error) {
 			for _, key := range slices.Sorted(slices.Values(keys)) {
 				if key == poison {
@@ -85,7 +85,7 @@ func TestTheLogOfARefusalThatDoesNotSplit(t *testing.T) {
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			var log logged
-			f := ferry.Keyless(ferry.Config{Observer: ferry.LogObserver(log.logger())}, (&pickyStore{err: tt.err}).putMany)
+			f := ferry.Keyless(ferry.Config{Observer: ferry.LogObserver(log.logger()), Values: ferry.NoValues}, (&pickyStore{err: tt.err}).putMany)
 
 			f.SubmitAll(t.Context(), []int{1, poison})
 

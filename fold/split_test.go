@@ -28,7 +28,7 @@ func errorOfAFold(t *testing.T, cause error) error {
 
 // errorOfALookup returns the error of a caller whose lookup, which it shares with an equal input, fails with cause.
 func errorOfALookup(t *testing.T, cause error) error {
-	lookups := ferry.Lookup(ferry.Config{}, func(context.Context, []string) (map[string]string, error) { return nil, cause })
+	lookups := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(context.Context, []string) (map[string]string, error) { return nil, cause })
 	defer lookups.Close(t.Context())
 
 	_, errs := lookups.SubmitAll(t.Context(), []string{"a", "a"})

@@ -26,7 +26,7 @@ func TestAClientThatDisconnectsLeavesALookupItsConnection(t *testing.T) {
 	const query = `SELECT -1, repeat('x', 1000) FROM generate_series(1, 20)
 		UNION ALL SELECT key, pg_sleep(CASE key WHEN 0 THEN 0.2 ELSE 0 END)::text FROM unnest($1::int[]) key`
 
-	f := ferry.Lookup(ferry.Config{MaxInFlight: 1}, func(ctx context.Context, keys []int) (map[int]int, error) {
+	f := ferry.Lookup(ferry.Config{MaxInFlight: 1, Values: ferry.NoValues}, func(ctx context.Context, keys []int) (map[int]int, error) {
 		rows, err := conn.Query(ctx, query, keys)
 		if err != nil {
 			return nil, err
