@@ -26,7 +26,7 @@ func Gauges[K comparable](cfg Config, stats func() ferry.Stats[K]) (metric.Regis
 		return nil, err
 	}
 	attributes := cfg.with()
-	return i.meter.RegisterCallback(func(_ context.Context, o metric.Observer) error {
+	return cfg.registerNumbered("ferry", func(_ context.Context, o metric.Observer, number metric.ObserveOption) error {
 		s := stats()
 		o.ObserveInt64(lanes, int64(s.Lanes), attributes)
 		o.ObserveInt64(waiting, int64(s.Waiting), attributes)
@@ -34,8 +34,8 @@ func Gauges[K comparable](cfg Config, stats func() ferry.Stats[K]) (metric.Regis
 		o.ObserveInt64(weight, int64(s.QueuedWeight), attributes)
 		o.ObserveInt64(inFlight, int64(s.InFlight), attributes)
 		o.ObserveInt64(pausing, int64(s.Pausing), attributes)
-		o.ObserveFloat64(longest, s.OldestCall.Seconds(), attributes)
-		o.ObserveFloat64(oldest, s.OldestWait.Seconds(), attributes)
+		o.ObserveFloat64(longest, s.OldestCall.Seconds(), attributes, number)
+		o.ObserveFloat64(oldest, s.OldestWait.Seconds(), attributes, number)
 		return nil
 	}, lanes, waiting, size, weight, inFlight, pausing, longest, oldest)
 }

@@ -27,7 +27,7 @@ const lagTimeout = 2 * time.Second
 // instrument.
 func Lag(cfg Config, lag func(context.Context) (backends.Lag, error)) (metric.Registration, error) {
 	attributes := cfg.with()
-	return observeLags(cfg, func(ctx context.Context) ([]viewLag, error) {
+	return observeLags(cfg, "view", func(ctx context.Context) ([]viewLag, error) {
 		now, err := lag(ctx)
 		return []viewLag{{now, attributes}}, err
 	})
@@ -35,7 +35,7 @@ func Lag(cfg Config, lag func(context.Context) (backends.Lag, error)) (metric.Re
 
 // namedLags is [Lag] for views whose names are known only when the metrics are collected.
 func namedLags(cfg Config, lags func(context.Context) (map[string]backends.Lag, error)) (metric.Registration, error) {
-	return observeLags(cfg, func(ctx context.Context) (views []viewLag, _ error) {
+	return observeLags(cfg, "named views", func(ctx context.Context) (views []viewLag, _ error) {
 		byName, err := lags(ctx)
 		for name, lag := range byName {
 			views = append(views, viewLag{lag, cfg.labelled("goferry.view", name).with()})
@@ -50,8 +50,8 @@ type viewLag struct {
 	attributes metric.ObserveOption
 }
 
-// observeLags reports the result of query whenever metrics are collected.
-func observeLags(cfg Config, query func(context.Context) ([]viewLag, error)) (metric.Registration, error) {
+// observeLags reports the result of query whenever metrics are collected. gauges names their [series].
+func observeLags(cfg Config, gauges string, query func(context.Context) ([]viewLag, error)) (metric.Registration, error) {
 	i := instruments{meter: cfg.meter()}
 	pending := i.sum("goferry.view.pending", "{key}", "Keys with entries that are not projected yet.")
 	parked := i.sum("goferry.view.parked", "{key}", "Parked keys, which sweepers no longer retry.")
@@ -60,7 +60,7 @@ func observeLags(cfg Config, query func(context.Context) ([]viewLag, error)) (me
 	if err := i.err(); err != nil {
 		return nil, err
 	}
-	return i.meter.RegisterCallback(func(ctx context.Context, o metric.Observer) error {
+	return cfg.registerNumbered(gauges, func(ctx context.Context, o metric.Observer, number metric.ObserveOption) error {
 		ctx, cancel := context.WithTimeout(ctx, cfg.lagLimit(ctx))
 		defer cancel()
 		views, err := query(ctx)
@@ -72,7 +72,7 @@ func observeLags(cfg Config, query func(context.Context) ([]viewLag, error)) (me
 			o.ObserveInt64(pending, view.Pending, view.attributes)
 			o.ObserveInt64(parked, view.Parked, view.attributes)
 			o.ObserveInt64(backlog, view.Entries, view.attributes)
-			o.ObserveFloat64(age, view.Age.Seconds(), view.attributes)
+			o.ObserveFloat64(age, view.Age.Seconds(), view.attributes, number)
 		}
 		return nil
 	}, pending, parked, backlog, age)

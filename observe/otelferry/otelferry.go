@@ -49,6 +49,9 @@ type Config struct {
 	Tracers trace.TracerProvider
 	// Attributes are added to every metric and span, for example to distinguish the ferries of a
 	// process. The default is none.
+	//
+	// The counters, sums and histograms of sources with equal attributes add up. Gauges cannot, so
+	// those of each further source get the attribute goferry.number, from 2, until it is closed.
 	Attributes []attribute.KeyValue
 	// Keys adds the key of each batch to its span, as goferry.key. The default is false.
 	Keys bool

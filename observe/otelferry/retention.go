@@ -18,7 +18,7 @@ func retentionLag(cfg Config, query func(context.Context) (time.Duration, error)
 	}
 
 	attributes := cfg.with()
-	return i.meter.RegisterCallback(func(ctx context.Context, o metric.Observer) error {
+	return cfg.registerNumbered("retention", func(ctx context.Context, o metric.Observer, number metric.ObserveOption) error {
 		ctx, cancel := context.WithTimeout(ctx, cfg.lagLimit(ctx))
 		defer cancel()
 
@@ -27,7 +27,7 @@ func retentionLag(cfg Config, query func(context.Context) (time.Duration, error)
 			otel.Handle(fmt.Errorf("otelferry: retention lag: %w", err))
 			return nil // After an error the SDK would export none of the application's metrics.
 		}
-		o.ObserveFloat64(gauge, lag.Seconds(), attributes)
+		o.ObserveFloat64(gauge, lag.Seconds(), attributes, number)
 		return nil
 	}, gauge)
 }

@@ -46,7 +46,7 @@ func Instrument(cfg Config) func(goferry.Pipeline) (stop func() error, err error
 			err = errors.Join(err, all.add(retentionLag(cfg, p.RetentionLag)))
 		}
 		for view, sweeper := range p.Sweepers {
-			err = errors.Join(err, Sweeps(cfg.labelled("goferry.view", view), sweeper))
+			err = errors.Join(err, all.add(numberedSweeps(cfg.labelled("goferry.view", view), sweeper)))
 		}
 		if err != nil {
 			return nil, errors.Join(err, all.unregister())
