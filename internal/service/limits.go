@@ -16,9 +16,8 @@ import (
 //
 // The errors are permanent, so the fold does not retry them, and they fail only the request that is at fault.
 
-// maxValueBytes is the size limit of a value that has no lower one. It is more than any bundled database stores
-// in one row.
-const maxValueBytes = 1 << 30
+// maxValueBytes is the size limit of a value that has no lower one.
+const maxValueBytes = jsonvalue.MaxBytes
 
 // limit bounds the JSON of one kind of value.
 type limit struct {

@@ -45,7 +45,7 @@ type digester struct {
 
 func digestOf(pointer any, visit func(ref reflect.Value)) Digest {
 	v := reflect.ValueOf(pointer).Elem()
-	if CheckNesting(v) != nil {
+	if checkNesting(v) != nil {
 		return Digest{Partial: true}
 	}
 

@@ -1,6 +1,7 @@
 package jsonvalue
 
 import (
+	"bytes"
 	"encoding/json"
 	"strings"
 )
@@ -19,8 +20,13 @@ func Marshal(value any) (text []byte, metInvalid bool, err error) {
 
 	// encoding/json/v2 stops at the limit itself, with an error that only its text identifies.
 	stopped := V2 && err != nil && strings.HasSuffix(err.Error(), "exceeded max depth")
-	if stopped || Deeper(text, MaxDepth) {
+	if stopped || mayBeTooDeep(text) && Deeper(text, MaxDepth) {
 		return nil, false, ErrTooDeep
 	}
 	return text, metInvalid, err
+}
+
+// mayBeTooDeep reports whether text has enough brackets to exceed [MaxDepth]. Counting them is much faster than [Deeper].
+func mayBeTooDeep(text []byte) bool {
+	return len(text) > 2*MaxDepth && bytes.Count(text, []byte("["))+bytes.Count(text, []byte("{")) > MaxDepth
 }
