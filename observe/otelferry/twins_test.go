@@ -28,7 +28,7 @@ func TestASecondOutboxHidesNoGaugeOfTheFirst(t *testing.T) {
 		assert.NoError(t, assert.Err(healthy.Submit(t.Context(), "b")))
 		<-later
 
-		l.wantInputs(t, 2, 0)
+		l.wantInputs(t, 0, 2)
 		l.want(t, map[string]string{
 			"goferry.view.lag": "90", "goferry.view.lag{goferry.number=2}": "0",
 			"goferry.sweeper.pending": "1", "goferry.sweeper.pending{goferry.number=2}": "0",
