@@ -52,6 +52,10 @@ func (h *heldFiles) hold(ctx context.Context, c driver.Connector, path string) (
 // descriptor would release the process's POSIX locks.
 func (h *heldFiles) check() error {
 	for _, file := range h.files {
+		if file.certainlyHasName() {
+			continue
+		}
+
 		now, err := os.Stat(file.path)
 
 		isReplaced := err == nil && !os.SameFile(file.info, now)

@@ -4,6 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
@@ -85,4 +88,21 @@ func TestASwitchedLinkChangesNothing(t *testing.T) {
 			assert.Equal(t, len(assert.Value(os.ReadDir(filepath.Join(dir, "2")))), 0)
 		})
 	}
+}
+
+// The check must not call os.Stat on files that are in place: see heldFile.certainlyHasName. That takes two allocations, and
+// statx one. The test is not parallel, because it counts those of the whole process.
+func TestTheCheckOfTheFilesAsksForNoTimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, path := openFile(t)
+		if err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO, new(unix.Statx_t)); err != nil {
+			t.Skip("no statx:", err)
+		}
+
+		allocations := testing.AllocsPerRun(100, func() { assert.Must(t, db.held.check()) })
+
+		if files := len(db.held.files); allocations > float64(files) {
+			t.Errorf("got %v allocations, want one for each of %d files", allocations, files)
+		}
+	})
 }
