@@ -27,7 +27,8 @@ var (
 //
 // Each write of a record increases its fence: see [leastFence]. The table deleted keeps the highest fence
 // of the deleted records and logs of each kind, and a new record or log begins above it. So a key never
-// gets the same fence twice, and creating or updating a record takes only one statement.
+// gets the same fence twice, and creating or updating a record takes only one statement. That table also holds
+// the note of a pending scrub: see scrub_pending.go.
 //
 // Fences begin at 1<<47, because SQLite stores every integer from there on in 8 bytes, so a new fence never changes the
 // size of its row. When a row keeps its size, SQLite writes only the pages that differ. So a write that leaves the body

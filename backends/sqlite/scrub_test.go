@@ -11,7 +11,6 @@ import (
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/sqlite"
-	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/schedule"
 )
@@ -37,14 +36,6 @@ func TestErasedValuesLeaveTheFiles(t *testing.T) {
 		other, err := sql.Open("sqlite", path)
 		assert.Must(t, err)
 		defer other.Close()
-		backup, err := other.Query("SELECT pos FROM entry")
-		assert.Must(t, err)
-		backup.Next()
-		blocked := s.Delete(ctx, "0")
-		assert.ErrorContains(t, blocked, "is deleted, but the database's files may still have its data")
-		assert.Equal(t, failure.IsPermanent(blocked) || failure.IsNotWritten(blocked), false)
-		assert.Equal(t, bytes.Contains(assert.Value(os.ReadFile(path+"-wal")), []byte("user0@")), true)
-		assert.Must(t, backup.Close())
 
 		wantErased := func(key int, err error) {
 			_, execErr := other.Exec(after)

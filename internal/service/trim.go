@@ -3,12 +3,14 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/base/unshare"
 	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/erase"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // Trim deletes the contents of the entries of key whose offsets are less than the parameter before. It returns the
@@ -20,9 +22,10 @@ func (s *Service) Trim(ctx context.Context, key string, before int64) (first int
 	key = unshare.Copy(key) // A lane or a shared transaction can outlive this call.
 	first, mayHaveRemoved, err := s.trim(ctx, key, before)
 
-	// A call that finds its entries trimmed may be repeating one whose scrub has failed.
+	// A call that finds its entries trimmed may be repeating one whose scrub has failed. Only some engines remember that.
 	wasTrimmed := err == nil && min(first, before) > 0
-	if !mayHaveRemoved && !wasTrimmed {
+	mayOweScrub := wasTrimmed && !bundled.TraitsOf(s.Engine).FinishesScrubs
+	if !mayHaveRemoved && !mayOweScrub {
 		return first, err
 	}
 
@@ -32,10 +35,14 @@ func (s *Service) Trim(ctx context.Context, key string, before int64) (first int
 	return first, err
 }
 
-// scrub removes the copies of erased data from the database's files. A backup can block that for as long as it runs.
-// The error then says that key is already in the given state, "trimmed" or "deleted".
+// scrub removes the copies of erased data from the database's files. It does not wait for a scrub that the engine
+// will finish later, because the reader that blocks it may be the caller's own. The error says that
+// key is already in the given state, "trimmed" or "deleted".
 func (s *Service) scrub(ctx context.Context, key, state string) error {
-	if err := erase.Scrub(ctx, s.Engine, s.model.Retry); err != nil {
+	isPending := func(err error) bool { return errors.Is(err, bundled.ErrScrubPending) }
+
+	err := erase.Scrub(ctx, s.Engine, s.model.Retry.Until(isPending))
+	if err != nil && !isPending(err) {
 		return &scrubError{key: key, state: state, err: err}
 	}
 	return nil

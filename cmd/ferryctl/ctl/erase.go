@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"github.com/goferry/goferry/internal/service/admin"
 	"github.com/goferry/goferry/internal/service/erase"
 	"github.com/goferry/goferry/internal/service/stuck"
+	"github.com/goferry/goferry/internal/store/bundled"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -151,12 +153,19 @@ func deleteKey(ctx context.Context, s *session) error {
 		return err
 	}
 	fmt.Fprintln(s.Root().Writer, name, outcome)
-	return scrub(ctx, key)
+	return s.scrub(ctx, key)
 }
 
-// scrub fails if the database's files may keep the erased data, as they do while a backup is reading.
-func scrub(ctx context.Context, key erase.Key) error {
-	if err := erase.Scrub(ctx, key.Engine, storeRetry); err != nil {
+// scrub removes the copies of the erased data from the database's files. If a reader such as a backup prevents that
+// throughout the retries, it says what is pending.
+func (s *session) scrub(ctx context.Context, key erase.Key) error {
+	err := erase.Scrub(ctx, key.Engine, storeRetry)
+	if errors.Is(err, bundled.ErrScrubPending) {
+		fmt.Fprintln(s.Root().Writer, "pending: the -wal file keeps copies of erased data while another connection reads;",
+			"after that, a running service removes them within a minute, and so does repeating this command")
+		return nil
+	}
+	if err != nil {
 		return fmt.Errorf("the database keeps copies until a later trim or delete succeeds: %w", err)
 	}
 	return nil
@@ -210,7 +219,7 @@ func trimKey(ctx context.Context, s *session) error {
 	if fmt.Fprintln(s.Root().Writer, name, "starts at offset", first); first < before {
 		fmt.Fprintln(s.Root().Writer, "the last entry stays, with its command and events")
 	}
-	return scrub(ctx, key)
+	return s.scrub(ctx, key)
 }
 
 func dropView(ctx context.Context, s *session) error {

@@ -2,13 +2,15 @@ package ctl_test
 
 import (
 	"database/sql"
+	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/assert"
 )
 
-func TestDeleteFailsWhileABackupKeepsTheData(t *testing.T) {
+func TestErasureSaysWhatABackupKeepsPending(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
 	orders := assert.Value(goferry.Open(t.Context(), s.db, counting()))
@@ -20,8 +22,14 @@ func TestDeleteFailsWhileABackupKeepsTheData(t *testing.T) {
 	backup := assert.Value(other.Query("SELECT pos FROM entry"))
 	backup.Next()
 
-	assert.ErrorContains(t, s.tryFerryctl("delete", "order", "-force"), "keeps copies")
+	output := func(command string, args ...string) string {
+		out, err := exec.Command("ferryctl", append([]string{command, s.path}, args...)...).Output()
+		assert.NoError(t, err)
+		return string(out)
+	}
+	assert.Contains(t, output("trim", "order", "1", "-state-version", "0", "-force"), "\npending: the -wal file")
+	assert.Contains(t, output("delete", "order", "-force"), "\npending: the -wal file")
 
 	assert.Must(t, backup.Close())
-	s.ferryctl("delete", "order", "-force")
+	assert.Equal(t, strings.Contains(output("delete", "order", "-force"), "pending"), false)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/base/hint"
 	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/erase"
 	"github.com/goferry/goferry/internal/service/stuck"
@@ -78,7 +79,7 @@ func (s Service) Delete(ctx context.Context, key string) (id string, err error) 
 
 // Trim removes the entries of key below before: see [erase.Key.Trim].
 func (s Service) Trim(ctx context.Context, key string, before int64, secure func(erase.Log) error) (first int64, err error) {
-	return s.Key(key).Trim(ctx, before, secure)
+	return s.Key(key).Trim(hint.WithErasing(ctx), before, secure)
 }
 
 // Discard gives up on the entry of key at offset, which must have failed in view. For messages, routes and timers it
