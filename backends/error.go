@@ -19,9 +19,9 @@ var (
 	// ErrRefused is a definite failure: the operation did not happen and will not happen later, for
 	// example because the store was busy or throttled, or nothing was sent. A retry may succeed
 	// unless the cause is permanent, as [ErrTooLarge], [ErrInvalid] and [ErrUndecodable] are.
-	ErrRefused = errors.New("refused")
+	ErrRefused = conflict.ErrRefused
 	// ErrUnknown means that the write may have happened, or may still happen.
-	ErrUnknown = errors.New("outcome unknown")
+	ErrUnknown = conflict.ErrUnknown
 )
 
 // ErrHeldUp is the cause if a trim stopped early at an entry that a view has not projected yet. The
