@@ -178,6 +178,7 @@ func (s *Sweeper[K, ID]) newSweep(ctx context.Context) *sweep[K, ID] {
 	options := fair.OptionsOf(ctx, s)
 	r.startsEarly = options.StartsEarly
 	r.maxVisits = options.MaxVisits
+	r.wiring.skipsRegistration = options.SkipsRegistration
 	r.configureQueues(options.Yielding)
 	return r
 }

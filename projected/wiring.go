@@ -16,6 +16,9 @@ type wiring struct {
 	listed []string // guarded by mu; the names of the views
 	err    error    // guarded by mu; the mismatch, which is never reset because only a new program can fix it
 
+	skipsRegistration bool     // It is set before the first listing: see fair.Options.
+	registered        []string // guarded by mu; the views that the sweeper has registered
+
 	// stallsIgnored is set once the store turns out not to save Move.Stall, the reason why a view cannot advance.
 	// stallIfUndecodable then stops writing that reason. Its write leaves the checkpoint at the same offset, but such
 	// a store would count it as progress of the view.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/base/fair"
 	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/relay"
 	"github.com/goferry/goferry/schedule"
@@ -160,6 +161,7 @@ func (s *Service) fireLeftoverTimers(ctx context.Context) {
 
 	var running sync.WaitGroup
 	running.Go(router.Start(ctx))
+	ctx = fair.WithOptions(ctx, timers.Sweeper, fair.Options{SkipsRegistration: true})
 	_ = timers.Sweeper.Run(ctx) // Run ends only with its context.
 	running.Wait()
 }

@@ -41,7 +41,7 @@ type sweeper struct {
 	view string
 	kind ViewKind // Background for the sweeper of a relay, and otherwise Awaited
 
-	options fair.Options // zero unless kind is Background
+	options fair.Options
 }
 
 // wire creates the views and their sweepers, and returns the write that the lanes call.
@@ -139,6 +139,7 @@ func (s *Service) addRelay(r *relay.Relay, view string) {
 // addSweeper configures the sweeper of a view, and adds it to the sweepers that Start runs.
 func (s *Service) addSweeper(sw sweeper) {
 	s.configureSweeper(sw.Sweeper, sw.view)
+	sw.options.SkipsRegistration = true
 	s.sweepers = append(s.sweepers, sw)
 }
 

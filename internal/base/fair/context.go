@@ -6,7 +6,7 @@ import "context"
 // Two context values carry that: [Options] go from the service to the sweeper's Run, and a [Visit] goes from the sweeper
 // to each of the relay's visits.
 
-// Options change how a sweeper hands out its slots.
+// Options change how a sweeper hands out its slots, and whether it registers its views.
 type Options struct {
 	// StartsEarly promises that every visit uses [Visit].AwaitSlot, so that the sweeper may start visits early.
 	StartsEarly bool
@@ -15,6 +15,9 @@ type Options struct {
 	// MaxVisits, unless it is zero, strictly limits the visits of all queues together. A visit counts until it ends or
 	// calls [Visit].Finish, and none starts early.
 	MaxVisits int
+	// SkipsRegistration keeps the sweeper from registering the views that it lists. A service decides that itself: it
+	// lists messages that it does not send, and a dropped route must not return without a new cutoff.
+	SkipsRegistration bool
 }
 
 // optionsKey includes the sweeper, because a visit may run another sweeper with its own context.
