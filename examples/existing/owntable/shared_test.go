@@ -14,6 +14,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
@@ -44,6 +45,13 @@ type load struct {
 	maxStatements float64 // Per posting, including the reads.
 }
 
+// isLostRace reports whether the other process has won the last retry. The class of the whole call is ErrUnknown if an earlier
+// attempt has failed in another way.
+func isLostRace(err error) bool {
+	failed, ok := errors.AsType[*fold.Error](err)
+	return ok && errors.Is(failed.Err, backends.ErrConflict)
+}
+
 // run checks the books, and the number of statements.
 func (l load) run(t *testing.T) {
 	const callers, each = 64, 20
@@ -61,7 +69,7 @@ func (l load) run(t *testing.T) {
 
 	book := func(account, id string) {
 		outcome, err := processes[rand.N(len(processes))](t.Context(), account, id)
-		for errors.Is(err, backends.ErrConflict) { // The other process has won every retry.
+		for isLostRace(err) {
 			outcome, err = processes[rand.N(len(processes))](t.Context(), account, id)
 		}
 		assert.NoError(t, err)
