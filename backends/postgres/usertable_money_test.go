@@ -27,7 +27,7 @@ const moneyTable = `
 		k text, i text, PRIMARY KEY (k, i),
 		plain money, pointer SCHEMA.price, wrapped money, absent money, "numeric" money, number money,
 		list money[], grid SCHEMA.price[], named SCHEMA.prices,
-		text money, null_text SCHEMA.price, texts money[]
+		text money, null_text SCHEMA.price, texts money[], named_texts SCHEMA.prices
 	)`
 
 // moneyRow has decimals in each form of money, and texts beside them.
@@ -42,9 +42,9 @@ type moneyRow struct {
 	Grid  [][]valueDecimal
 	Named []valueDecimal
 
-	Text     string
-	NullText sql.NullString
-	Texts    []string
+	Text              string
+	NullText          sql.NullString
+	Texts, NamedTexts []string
 }
 
 // moneyRowOf returns a row with the same decimals each time, and with text in its other fields.
@@ -117,7 +117,10 @@ func (m moneyStore) checkKeepsAmounts(t *testing.T, given, returned string) {
 
 // checkRefuses takes a text whose decimal mark the server would skip.
 func (m moneyStore) checkRefuses(t *testing.T, text string) {
-	for _, row := range []moneyRow{{Text: text}, {NullText: sql.NullString{String: text, Valid: true}}, {Texts: []string{"1", text}}} {
+	rows := []moneyRow{
+		{Text: text}, {NullText: sql.NullString{String: text, Valid: true}}, {Texts: []string{"1", text}}, {NamedTexts: []string{text}},
+	}
+	for _, row := range rows {
 		_, err := submitValues(t.Context(), m.store, outbox.Config{WriteThrough: true}, "refused", row, "a")
 		assert.Equal(t, failure.IsBadInput(err), true)
 		assert.Contains(t, fmt.Sprint(err), "lc_monetary")
@@ -145,6 +148,18 @@ func TestTableKeepsMoneyInGerman(t *testing.T) {
 	m := newMoneyStore(t, german, postgres.Config{})
 	m.checkKeepsAmounts(t, "1.250", "1.250,00 €")
 	m.checkRefuses(t, "12.34")
+
+	t.Run("a table without money in an encoding without the euro", func(t *testing.T) {
+		run(t, m.pool, "CREATE DATABASE latin1 ENCODING 'LATIN1' TEMPLATE template0")
+		pool := newPool(t, german.ConnString("latin1")+" client_encoding=UTF8", nil)
+		assert.Must(t, postgres.Migrate(t.Context(), pool, postgres.Config{}))
+
+		db := open(t, pool, postgres.Config{})
+		run(t, pool, db.In(plainMovements))
+
+		s := stockTable{t: t, store: outbox.OnEngine[movement](assert.Value(openMovements(t.Context(), db)))}
+		assert.Equal(t, s.book(sharedKeys, "k", "a").Row.Number, 1)
+	})
 }
 
 // provideGermanLocale makes de_DE.UTF-8 available to the programs that t starts. Only Linux comes without it.

@@ -28,7 +28,7 @@ var arrayElement = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[^,{}"]+`)
 
 // losesDecimalMark reports whether the server would skip what can only be a decimal mark in text, the value of c's field.
 func (c *column) losesDecimalMark(text []byte) bool {
-	if c.thousands == "" {
+	if c.Thousands == "" || c.viaNumeric {
 		return false
 	}
 
@@ -36,5 +36,5 @@ func (c *column) losesDecimalMark(text []byte) bool {
 	if c.PlainArrayOID != 0 {
 		amounts = arrayElement.FindAll(text, -1)
 	}
-	return slices.ContainsFunc(amounts, misplaced[c.thousands].Match)
+	return slices.ContainsFunc(amounts, misplaced[c.Thousands].Match)
 }

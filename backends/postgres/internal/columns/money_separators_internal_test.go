@@ -33,7 +33,7 @@ func TestOnlyADecimalMarkIsMisplaced(t *testing.T) {
 	for _, test := range tests {
 		english := strings.NewReplacer(".", ",", ",", ".").Replace(test.german)
 		for separator, text := range map[string]string{".": test.german, ",": english} {
-			single, array := column{thousands: separator}, column{thousands: separator, PlainArrayOID: moneyArrayOID}
+			single, array := column{Thousands: separator}, column{Thousands: separator, PlainArrayOID: moneyArrayOID}
 
 			if single.losesDecimalMark([]byte(text)) != test.lost || array.losesDecimalMark([]byte(`{1,25,"`+text+`",7}`)) != test.lost {
 				t.Errorf("%q with the separator %q: want the mark lost: %v", text, separator, test.lost)
