@@ -30,8 +30,11 @@ func (e engine) checkNoOtherTable(ctx context.Context, previous, table string) e
 	if err != nil || !separate {
 		return err
 	}
-	return fmt.Errorf("the kind %s has the states of the table %s. If you have moved all its rows here, rename that table. "+
+	return fmt.Errorf("the kind %s has the states of the table %s. "+
+		"If the schema %s was copied together with this table, and the original still uses that one, leave it alone, "+
+		"and set Table.SharedKind here for one start. "+
+		"If you have moved all its rows here, and no program uses it any more, rename that table. "+
 		"If the two never have the same key, set Table.SharedKind for both. "+
 		"Otherwise give this table a new kind, and that one too if both have been written under this kind. "+
-		"A new kind has no states, so a table with rows then needs outbox.StartFrom", e.kind, previous)
+		"A new kind has no states, so a table with rows then needs outbox.StartFrom", e.kind, previous, e.config.Schema)
 }

@@ -106,6 +106,27 @@ func TestTableRefusesTheKindOfALockedTableInAnotherRolesSchema(t *testing.T) {
 	assert.Contains(t, fmt.Sprint(s.errorAtOpenOf("SCHEMA.movement", asRole)), otherTableError+" "+staging+".movement")
 }
 
+// This follows the error, for a schema that was copied with its table.
+func TestACopiedSchemaTakesItsOwnTable(t *testing.T) {
+	t.Parallel()
+	original, copied := newStockTable(t, plainMovements, nil), newStockTable(t, plainMovements, nil)
+	original.book(sharedKeys, "k", "a")
+
+	from := original.db.In("SCHEMA")
+	copied.run("DELETE FROM SCHEMA.record; INSERT INTO SCHEMA.record TABLE " + from + ".record;" +
+		"INSERT INTO SCHEMA.movement TABLE " + from + ".movement")
+
+	assert.Contains(t, fmt.Sprint(copied.errorAtOpenOf("SCHEMA.movement", nil)),
+		"If the schema "+copied.config.Schema+" was copied", "leave it alone", "SharedKind here for one start")
+	assert.Value(copied.processOn("stock", postgres.Table{Name: "SCHEMA.movement", SharedKind: true}, nil))
+
+	for _, s := range []stockTable{copied, original} {
+		next := assert.Value(s.processOn("stock", postgres.Table{Name: "SCHEMA.movement"}, nil))
+		next.wantStartNeeded(false)
+		assert.Equal(t, next.book(sharedKeys, "k", "b").Row.Number, 2)
+	}
+}
+
 func TestTableKeepsItsKindUnderAnotherSpelling(t *testing.T) {
 	t.Parallel()
 	s := newStockTable(t, plainMovements, nil)
