@@ -131,7 +131,8 @@ func copyKinds(ctx context.Context, from *session, to *stores.Store, kinds []str
 		return foundf("removed keys cannot be backfilled, and a view's rows may be their only copy: copy its tables yourself, and omit its -remake")
 	}
 	if len(out.Incomplete) > 0 {
-		return foundf("trimmed entries cannot be backfilled: copy their rows yourself, unless the view needs only the state")
+		return foundf("trimmed entries cannot be backfilled: give the view Since(time.Unix(0, 0)) if it needs none of them, " +
+			"and otherwise copy its tables yourself, and omit its -remake")
 	}
 	return nil
 }
