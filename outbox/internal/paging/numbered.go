@@ -14,7 +14,7 @@ import (
 //
 // A number alone would not do as the cursor, because a copy of the store renumbers the rows. So the cursor also has
 // landmarks. Each page is read together with the rows before it, and these usually confirm the number. If they do not,
-// the rows have been renumbered or removed, and the landmarks are looked for among all IDs of the key.
+// the rows have been renumbered or removed, and the landmarks are looked for among the IDs of the key, from the oldest on.
 
 // bookmark is the content of a cursor. "Behind" and "ahead" follow the order of the query.
 type bookmark struct {
@@ -104,9 +104,9 @@ func (b bookmark) isConfirmedBy(rows []rowstore.Row) bool {
 	return len(rows) >= len(want) && slices.Equal(hashesOf(rows[:len(want)]), want)
 }
 
-// search finds the boundary of mark among all rows. It returns the rows around the page, which starts at rows[start].
+// search finds the boundary of mark without its number. It returns the rows around the page, which starts at rows[start].
 func (n numbered) search(ctx context.Context, mark bookmark) (rows []rowstore.Row, start int, err error) {
-	all, err := n.readRange(ctx, rowstore.Range{From: 1, To: math.MaxInt64, OmitBodies: true})
+	all, err := n.readIDs(ctx, mark)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -123,6 +123,24 @@ func (n numbered) search(ctx context.Context, mark bookmark) (rows []rowstore.Ro
 	behind := all[max(boundary-neighbours, 0):boundary]
 	ahead, err := n.read(ctx, all[boundary].Seq, n.Size+neighbours)
 	return slices.Concat(behind, ahead), len(behind), err
+}
+
+// readIDs returns the key's rows without their bodies, oldest first. If an expiry has ended among the landmarks of mark, the
+// boundary is near the oldest row, and only the rows up to its newer neighbours are returned.
+//
+// If the expiry has gone further, only all IDs show that no landmark is left. It would not suffice that the newest row has kept
+// its number, because the last row of a store is often the last of its copy too, while the rows before it get higher numbers.
+func (n numbered) readIDs(ctx context.Context, mark bookmark) ([]rowstore.Row, error) {
+	oldest, err := n.readRange(ctx, rowstore.Range{From: 1, To: math.MaxInt64, Limit: 2 * neighbours, OmitBodies: true})
+	if err != nil || len(oldest) == 0 || mark.hasLandmark(oldest[0]) {
+		return oldest, err
+	}
+	return n.readRange(ctx, rowstore.Range{From: 1, To: math.MaxInt64, OmitBodies: true})
+}
+
+func (b bookmark) hasLandmark(row rowstore.Row) bool {
+	hash := hashOf(row.ID)
+	return slices.Contains(b.behind, hash) || slices.Contains(b.ahead, hash)
 }
 
 // locate returns how many of all, which are oldest first, are on the older side of the boundary of mark.

@@ -90,6 +90,43 @@ func TestPagesOfRows_ACursorKeepsItsPlaceAmongOtherNumbers(t *testing.T) {
 	}
 }
 
+// The key was written between others and is copied after them, so its newest row is the last of both stores.
+func TestPagesOfRows_ACursorKeepsItsPlaceIfOnlyTheNewestRowKeepsItsNumber(t *testing.T) {
+	t.Parallel()
+	const before, after = "a.b.c.d.e.f.g.h.i.j.k.l.m.n.o.p", "...............abcdefghijklmnop"
+
+	for newestFirst, want := range map[bool]string{false: "ijklmnop", true: "hgfedcba"} {
+		q := paging.Query{Key: "k", Size: 8, NewestFirst: newestFirst}
+		(&layout{text: before}).page(t, &q)
+		assert.Equal(t, (&layout{text: after}).rest(t, q), want)
+	}
+}
+
+func TestAPageAfterAnExpiryReadsAllIDsOnlyIfNoNeighbourIsLeft(t *testing.T) {
+	t.Parallel()
+	const text, boundary, neighbours = "abcdefghijklmnopqrstuvwxyz", 13, 4
+
+	for expired := range len(text) {
+		backwards := []byte(text[min(expired, boundary):boundary])
+		slices.Reverse(backwards)
+
+		wantScans := 0
+		if expired >= boundary+neighbours {
+			wantScans = 1
+		}
+
+		for newestFirst, want := range map[bool]string{false: text[max(expired, boundary):], true: string(backwards)} {
+			q := paging.Query{Key: "k", Size: boundary, NewestFirst: newestFirst}
+			(&layout{text: text}).page(t, &q)
+
+			q.Size = 1
+			engine := &layout{text: strings.Repeat(".", expired) + text[expired:]}
+			assert.Equal(t, engine.rest(t, q), want)
+			assert.Equal(t, engine.scans, wantScans)
+		}
+	}
+}
+
 func TestAPageTakesOneRequestUntilTheNewestRowIsNear(t *testing.T) {
 	t.Parallel()
 	const text = "abcdefghijklmnopqrstuvwxyz"
