@@ -5,6 +5,7 @@
 //
 //  1. tableChecks calls the five requests with ordinary names, holds their results, and writes bodies that some stores alter.
 //  2. nameChecks tries similar and long keys and IDs, writes in quick succession, and requests that end in a partial chunk.
+//     It then holds the results for a large record too.
 //  3. atomicChecks calls the sixth request, if the table is a result of [outbox.Atomic].
 //
 // [SimilarKeys] tries the same similar keys on any store, and not only on a table.
@@ -67,7 +68,9 @@ func (c Checks[Row]) Run(ctx context.Context) ([]kit.Gap, error) {
 	if err := checks.run(ctx, c.Table, key, other, c.Input); err != nil {
 		return nil, err
 	}
-	if err := checks.checkBodies(ctx, c.Table, nil, c.NewKey(), c.Input); err != nil {
+
+	large := c.NewKey()
+	if err := checks.checkBodies(ctx, c.Table, nil, large, c.Input); err != nil {
 		return nil, err
 	}
 
@@ -85,6 +88,9 @@ func (c Checks[Row]) Run(ctx context.Context) ([]kit.Gap, error) {
 		return nil, err
 	}
 	if err := names.checkUnevenInsert(ctx, busy, quickWrites); err != nil {
+		return nil, err
+	}
+	if err := names.checkKeptWhenLarge(ctx, large); err != nil {
 		return nil, err
 	}
 
