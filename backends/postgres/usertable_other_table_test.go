@@ -115,6 +115,7 @@ func TestACopiedSchemaTakesItsOwnTable(t *testing.T) {
 	from := original.db.In("SCHEMA")
 	copied.run("DELETE FROM SCHEMA.record; INSERT INTO SCHEMA.record TABLE " + from + ".record;" +
 		"INSERT INTO SCHEMA.movement TABLE " + from + ".movement")
+	copied.run("SELECT setval('SCHEMA.fence', nextval('" + from + ".fence'))")
 
 	assert.Contains(t, fmt.Sprint(copied.errorAtOpenOf("SCHEMA.movement", nil)),
 		"If the schema "+copied.config.Schema+" was copied", "leave it alone", "SharedKind here for one start")
