@@ -13,6 +13,10 @@ import (
 // To go on is as safe as if the failed request had only been slow: the fence still decides the write. Each resend is an attempt
 // of the schedule, and the call has already noted the first copy as a lost write.
 
+// maxResends bounds the writes of a call that have no read of their own. Only a read can tell that a write has landed while
+// writes keep failing, or that a table has reported a conflict as some other error.
+const maxResends = 5
+
 // progress is how far the last attempt of a call has come.
 type progress[S any] struct {
 	read  any             // What a failed read has left in its bookmark, or nil.
@@ -53,7 +57,7 @@ func (c *call[R, E, K, I, ID, S, O]) offerBookmark() *callctx.Bookmark {
 // keepForResend lets the next attempt repeat the write that has failed with err, if the outbox allows that.
 func (c *call[R, E, K, I, ID, S, O]) keepForResend(read, next *S, err error) {
 	again, ok := c.memory.ToResend(*next, err)
-	if ok && c.progress.resends < callctx.MaxRepeats {
+	if ok && c.progress.resends < maxResends {
 		c.progress.write = &failedWrite[S]{read: *read, next: again}
 	}
 }

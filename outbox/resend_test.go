@@ -87,6 +87,19 @@ func refusing(requests ...string) script {
 	}
 }
 
+// refusingFirst throttles so many requests of one kind.
+func refusingFirst(count int, kind string) script {
+	return func(request string, n int, apply func() error) error {
+		if request == kind && n <= count {
+			return errThrottled
+		}
+		return apply()
+	}
+}
+
+// failing is the trace of a request that fails so many times.
+func failing(times int, request string) string { return strings.Repeat(request+"! ", times) }
+
 // losingTheFirstReply lets the first commit land, and answers later ones with then. If that is nil, it serves them.
 func losingTheFirstReply(then error) script {
 	return func(request string, n int, apply func() error) error {
@@ -111,13 +124,6 @@ func wantBookedOnce(t *testing.T, table outbox.Table[Receipt], outcomes []Outcom
 
 func TestARetryGoesOnAtTheFailedRequest(t *testing.T) {
 	t.Parallel()
-	sixTimes := func(request string) string { return strings.Repeat(request+"! ", 6) }
-	firstSix := func(request string) (requests []string) {
-		for n := 1; n <= 6; n++ {
-			requests = append(requests, fmt.Sprint(request, " ", n))
-		}
-		return requests
-	}
 
 	tests := map[string]struct {
 		script script
@@ -127,19 +133,24 @@ func TestARetryGoesOnAtTheFailedRequest(t *testing.T) {
 	}{
 		"each request fails once": {script: refusing("get 1", "find 1", "swap 1"), want: "get! get find! find swap! swap"},
 		"a full batch":            {script: refusing("find 2", "find 4"), inputs: 256, want: "get find find! find find! find swap"},
-		"six failed lookups":      {script: refusing(firstSix("find")...), want: "get " + sixTimes("find") + "get find swap"},
-		"six failed commits":      {script: refusing(firstSix("swap")...), want: "get find " + sixTimes("swap") + "get find swap"},
-		"each lookup has its own five": {
-			script: refusing("find 1", "find 2", "find 3", "find 5", "find 6", "find 7"), inputs: 101,
-			want: "get find! find! find! find find! find! find! find swap",
+		"eleven failed lookups":   {script: refusingFirst(11, "find"), want: "get " + failing(11, "find") + "get find swap"},
+		"each lookup has its own ten": {
+			script: func(request string, n int, apply func() error) error {
+				if request == "find" && n%7 != 0 {
+					return errThrottled
+				}
+				return apply()
+			},
+			inputs: 101, want: "get " + failing(6, "find") + "find " + failing(6, "find") + "find swap",
 		},
+		"six failed commits": {script: refusingFirst(6, "swap"), want: "get find " + failing(6, "swap") + "get find swap"},
 		"a call has five resends in all": {
-			script: refusing(append(firstSix("swap"), "swap 7")...), want: "get find " + sixTimes("swap") + "get find swap! get find swap",
+			script: refusingFirst(7, "swap"), want: "get find " + failing(6, "swap") + "get find swap! get find swap",
 		},
 
 		// The record of a landed commit still has its rows, so there is nothing to look up.
 		"a lost reply":                 {script: losingTheFirstReply(nil), want: "get find swap! swap! get"},
-		"then writes are throttled":    {script: losingTheFirstReply(errThrottled), want: "get find " + sixTimes("swap") + "get"},
+		"then writes are throttled":    {script: losingTheFirstReply(errThrottled), want: "get find " + failing(6, "swap") + "get"},
 		"then a limit is lowered":      {script: losingTheFirstReply(backends.ErrTooLarge), want: "get find swap! swap! get"},
 		"then the login expires":       {script: losingTheFirstReply(failure.New("forbidden")), want: "get find swap! swap! get"},
 		"a window is read at once":     {script: losingTheFirstReply(nil), window: 2, want: "get swap! get"},
@@ -148,7 +159,7 @@ func TestARetryGoesOnAtTheFailedRequest(t *testing.T) {
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			table := scripted(newTable(), tt.script)
-			outcomes := newLedger(t, table, outbox.Config{Window: tt.window}).mustCall(payments(0, max(1, tt.inputs))...)
+			outcomes := newLedger(t, table, outbox.Config{Window: tt.window, Retry: schedule.Recurs(20)}).mustCall(payments(0, max(1, tt.inputs))...)
 
 			assert.Equal(t, table.trace(), tt.want)
 			wantBookedOnce(t, table.Table, outcomes)

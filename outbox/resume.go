@@ -3,12 +3,14 @@ package outbox
 import (
 	"reflect"
 	"slices"
-
-	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // This file has what a read leaves in its bookmark if one of its later requests fails.
 // See outbox/DESIGN.md#a-retry-goes-on-at-the-failed-request.
+
+// maxResumptions is how often a read repeats a failed request before it starts again. The default schedule ends first. With a
+// longer one, a batch must not answer from a record that it has read at the start of a long outage.
+const maxResumptions = 10
 
 // query is the arguments of a read. A wrapper of the fold's read may pass other ones in each attempt.
 type query struct {
@@ -55,8 +57,8 @@ func (h halfRead[S, Row]) failedAt(unsought []string) halfRead[S, Row] {
 }
 
 func (h halfRead[S, Row]) resumes(q query) bool {
-	return h.failures <= callctx.MaxRepeats && h.query.is(q)
+	return h.failures <= maxResumptions && h.query.is(q)
 }
 func (h halfLoaded[S]) resumes(q query) bool {
-	return h.failures <= callctx.MaxRepeats && h.query.is(q)
+	return h.failures <= maxResumptions && h.query.is(q)
 }

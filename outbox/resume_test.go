@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
+	"github.com/goferry/goferry/schedule"
 )
 
 type (
@@ -103,15 +104,15 @@ func TestLoadedStates_ARetryGoesOnAtTheFailedRequest(t *testing.T) {
 		"the second lookup": {refusing("find 2"), "get find load get find! find swap"},
 		"the commit":        {refusing("swap 1"), "get find load get find swap! swap"},
 		"load itself":       {refusing("load 1"), "get find load! get find load get find swap"},
-		"six failures": {
-			refusing("get 2", "get 3", "get 4", "find 2", "find 3", "find 4"),
-			"get find load get! get! get! get find! find! find! get find load get find swap",
+		"eleven failures": {
+			refusing("get 2", "get 3", "get 4", "get 5", "get 6", "get 7", "find 2", "find 3", "find 4", "find 5", "find 6"),
+			"get find load " + failing(6, "get") + "get " + failing(5, "find") + "get find load get find swap",
 		},
 	}
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			table := scripted(newTable(), tt.script)
-			l := newLedger(t, table, outbox.Config{})
+			l := newLedger(t, table, outbox.Config{Retry: schedule.Recurs(20)})
 			l.write = outbox.StartFrom(l.write, func(context.Context, string) (Account, error) {
 				return Account{Cents: 100}, table.send("load", func() error { return nil })
 			})

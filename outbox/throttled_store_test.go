@@ -124,10 +124,25 @@ func (c *clients) pay(key int, deadline time.Duration, calls int, counts bool) {
 	}
 }
 
+// arrive starts calls at irregular moments, which are the same in each run, and waits for them.
+func arrive(perSecond, seconds int, call func(at time.Duration)) {
+	random := rand.New(rand.NewPCG(1, 2))
+
+	var calls sync.WaitGroup
+	for range perSecond * seconds {
+		at := time.Duration(random.Float64() * float64(seconds) * float64(time.Second))
+		calls.Go(func() {
+			time.Sleep(at)
+			call(at)
+		})
+	}
+	calls.Wait()
+}
+
 // steadily submits for 30 s, to 5,000 keys.
 func steadily(perSecond int) func(*clients) {
 	return func(c *clients) {
-		quotatest.Arrive(30*perSecond, float64(perSecond), func(int) { c.pay(rand.N(5000), 5*time.Second, 1, true) })
+		arrive(perSecond, 30, func(time.Duration) { c.pay(rand.N(5000), 5*time.Second, 1, true) })
 	}
 }
 
@@ -143,7 +158,7 @@ func afterABurst(perSecond int) func(*clients) {
 				c.pay(key, 5*time.Second, 3, false)
 			})
 		}
-		quotatest.Arrive(65*perSecond, float64(perSecond), func(i int) { c.pay(rand.N(5000), 5*time.Second, 3, i >= 25*perSecond) })
+		arrive(perSecond, 65, func(at time.Duration) { c.pay(rand.N(5000), 5*time.Second, 3, at > 25*time.Second) })
 	}
 }
 
@@ -209,7 +224,7 @@ func wantStoredOnce(t *testing.T, own *table, acknowledged []Receipt) {
 // The quota suffices for 12 batches a second, for 20 with Atomic, and for 8 on new keys with StartFrom.
 func TestAnOutboxRecoversOnAStoreThatThrottles(t *testing.T) {
 	if testing.Short() {
-		t.Skip("makes 300,000 requests")
+		t.Skip("takes several seconds")
 	}
 	t.Parallel()
 
@@ -230,12 +245,15 @@ func TestAnOutboxRecoversOnAStoreThatThrottles(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			rounds := []float64{tt.scene.play(t), tt.scene.play(t), tt.scene.play(t)}
+			var rounds []float64
+			for range 7 { // The jitter has no seed.
+				rounds = append(rounds, tt.scene.play(t))
+			}
 			slices.Sort(rounds)
 
 			t.Logf("%.1f %% of the calls fail", rounds)
-			if rounds[1] > tt.most {
-				t.Errorf("got a median of %.1f %% failed calls, want at most %v", rounds[1], tt.most)
+			if median := rounds[len(rounds)/2]; median > tt.most {
+				t.Errorf("got a median of %.1f %% failed calls, want at most %v", median, tt.most)
 			}
 		})
 	}

@@ -5,10 +5,6 @@ import (
 	"sync/atomic"
 )
 
-// MaxRepeats bounds how often an outbox repeats a failed request instead of starting with a new read. Only that read can tell
-// that a write has landed while writes keep failing, or that a table has reported a conflict as some other error.
-const MaxRepeats = 5
-
 // Bookmark lets a read of several requests go on, in the fold's next attempt, at the request that has failed.
 //
 // Each read has its own, so a request that a user's function has left running cannot mislead a later read.
