@@ -246,7 +246,7 @@ func TestAnOutboxRecoversOnAStoreThatThrottles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var rounds []float64
-			for range 7 { // The jitter has no seed.
+			for range 9 { // The jitter has no seed.
 				rounds = append(rounds, tt.scene.play(t))
 			}
 			slices.Sort(rounds)
