@@ -27,38 +27,46 @@ func (q query) is(other query) bool {
 	return reflect.ValueOf(q.table) == reflect.ValueOf(other.table) && q.key == other.key && slices.Equal(q.ids, other.ids)
 }
 
-// halfRead is a record for which not all IDs have been looked up yet. No step has seen it.
-type halfRead[S, Row any] struct {
+// interruption says which read has failed, and how often at its current request.
+type interruption struct {
 	query    query
-	record   Record[S, Row] // with the rows that were found so far
-	unsought []string
-	failures int // of the next Find
+	failures int
+}
+
+// resumes reports whether the read with the arguments q goes on from i.
+func (i interruption) resumes(q query) bool {
+	return i.failures <= maxResumptions && i.query.is(q)
+}
+
+// lookup is the part of a [halfRead] that needs no type parameters.
+type lookup struct {
+	interruption
+	unsought []string // The IDs that have no answer yet.
+}
+
+// failedAt returns l after a Find has failed, and has left these IDs without an answer.
+func (l lookup) failedAt(unsought []string) lookup {
+	if len(unsought) < len(l.unsought) {
+		l.failures = 0
+	}
+
+	l.query.ids = slices.Clone(l.query.ids) // A wrapper may use its slice again.
+	l.unsought = unsought
+	l.failures++
+	return l
+}
+
+// halfRead is a record with the rows that were found so far. No step has seen it.
+type halfRead[S, Row any] struct {
+	lookup lookup
+	record Record[S, Row]
 }
 
 // halfLoaded is a state of [StartFrom] whose second read has failed.
 type halfLoaded[S any] struct {
-	query       query
+	interruption interruption
+
 	foundBefore []string // The IDs that the read ahead of the state has found.
 	state       S
 	read        any // What the second read has left in its own bookmark, or nil.
-	failures    int
-}
-
-// failedAt returns h after a Find has failed, and left these IDs without an answer.
-func (h halfRead[S, Row]) failedAt(unsought []string) halfRead[S, Row] {
-	if len(unsought) < len(h.unsought) {
-		h.failures = 0
-	}
-
-	h.query.ids = slices.Clone(h.query.ids) // A wrapper may use its slice again.
-	h.unsought = unsought
-	h.failures++
-	return h
-}
-
-func (h halfRead[S, Row]) resumes(q query) bool {
-	return h.failures <= maxResumptions && h.query.is(q)
-}
-func (h halfLoaded[S]) resumes(q query) bool {
-	return h.failures <= maxResumptions && h.query.is(q)
 }

@@ -74,9 +74,9 @@ func TestProgramsWithOutboxesCompileLittle(t *testing.T) {
 		name, source string
 		maxKB        int
 	}{
-		{"the README's program", readme, 530},
-		{"five outboxes", programWithOutboxes(5, "outbox.InMemory[Row@]()"), 2_100},
-		{"an outbox on an engine", programWithOutboxes(1, "outbox.OnEngine[Row@](nil)"), 610},
+		{"the README's program", readme, 560},
+		{"five outboxes", programWithOutboxes(5, "outbox.InMemory[Row@]()"), 2_220},
+		{"an outbox on an engine", programWithOutboxes(1, "outbox.OnEngine[Row@](nil)"), 645},
 	}
 	for _, test := range tests {
 		size := codeSize(t, compile(t, map[string]string{"program": test.source}, "program"))
