@@ -3,6 +3,8 @@ package outbox
 import (
 	"reflect"
 	"slices"
+
+	"github.com/goferry/goferry/internal/base/callctx"
 )
 
 // This file has what a read leaves in its bookmark if one of its later requests fails.
@@ -62,11 +64,18 @@ type halfRead[S, Row any] struct {
 	record Record[S, Row]
 }
 
-// halfLoaded is a state of [StartFrom] whose second read has failed.
+// halfLoaded is a read of [StartFrom] that has found no record, and has then failed in load or in its second read.
 type halfLoaded[S any] struct {
 	interruption interruption
 
 	foundBefore []string // The IDs that the read ahead of the state has found.
 	state       S
+	hasState    bool
 	read        any // What the second read has left in its own bookmark, or nil.
+}
+
+// leaveIn counts a failure of the read with the arguments q, and lets the next attempt go on from h.
+func (h *halfLoaded[S]) leaveIn(bookmark *callctx.Bookmark, q query) {
+	h.interruption = interruption{query: q, failures: h.interruption.failures + 1}
+	bookmark.Leave(*h)
 }

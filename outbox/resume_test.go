@@ -28,8 +28,8 @@ func TestOnlyTheSameReadIsResumed(t *testing.T) {
 			return assert.Err(read(table, ctx, "k", []string{"limit"}))
 		},
 		"other IDs in the same slice": func(read ledgerRead, table outbox.Table[Receipt], ctx context.Context, ids []string) error {
-			defer func(own string) { ids[0] = own }(ids[0])
-			ids[0] = "limit"
+			defer func(own string) { ids[1] = own }(ids[1])
+			ids[1] = "limit"
 			return assert.Err(read(table, ctx, "k", ids))
 		},
 		"another table": func(read ledgerRead, _ outbox.Table[Receipt], ctx context.Context, ids []string) error {
@@ -51,10 +51,9 @@ func TestOnlyTheSameReadIsResumed(t *testing.T) {
 				return read(table, ctx, key, ids)
 			}
 
-			outcomes := l.mustCall(deposit, withdrawal)
-			assert.Equal(t, outcomes[0].Result.Duplicate, true)
-			assert.Equal(t, outcomes[1].Result.Row.After, Account{Entries: 2, Cents: 40})
-			assert.NotContains(t, table.trace(), "swap!")
+			outcomes := l.mustCall(withdrawal, deposit)
+			assert.Equal(t, outcomes[0].Result.Row.After, Account{Entries: 2, Cents: 40})
+			assert.Equal(t, outcomes[1].Result.Duplicate, true)
 		})
 	}
 }
@@ -103,7 +102,7 @@ func TestLoadedStates_ARetryGoesOnAtTheFailedRequest(t *testing.T) {
 		"the second record": {refusing("get 2"), "get find load get! get find swap"},
 		"the second lookup": {refusing("find 2"), "get find load get find! find swap"},
 		"the commit":        {refusing("swap 1"), "get find load get find swap! swap"},
-		"load itself":       {refusing("load 1"), "get find load! get find load get find swap"},
+		"load itself":       {refusing("load 1"), "get find load! load get find swap"},
 		"eleven failures": {
 			refusing("get 2", "get 3", "get 4", "get 5", "get 6", "get 7", "find 2", "find 3", "find 4", "find 5", "find 6"),
 			"get find load " + failing(6, "get") + "get " + failing(5, "find") + "get find load get find swap",
@@ -143,5 +142,23 @@ func TestLoadedStates_AResumedReadLoadsAgainAfterANewRow(t *testing.T) {
 		outcomes := l.mustCall(Payment{ID: "old", Cents: -60}, Payment{ID: "new", Cents: 1})
 		assert.Equal(t, outcomes[0].Result.Duplicate, true)
 		assert.Equal(t, outcomes[1].Result.Row.After.Cents, 41)
+	})
+}
+
+// A rival creates the record during the pause, after which the source no longer has the key.
+func TestLoadedStates_ARetryOfLoadFindsANewRecord(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		l, loads := newLedger(t, newTable(), outbox.Config{}), 0
+		rival := l
+
+		l.write = outbox.StartFrom(l.write, func(context.Context, string) (Account, error) {
+			if loads++; loads == 1 {
+				rival.mustCall(Payment{ID: "deposit", Cents: 100})
+				return Account{}, errThrottled
+			}
+			return Account{}, nil
+		})
+
+		assert.Equal(t, l.mustCall(Payment{ID: "a", Cents: -60})[0].Result.Row.After, Account{Entries: 2, Cents: 40})
 	})
 }

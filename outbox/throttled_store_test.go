@@ -189,7 +189,9 @@ func (s throttledScene) play(t *testing.T) (percentFailed float64) {
 			l.table = outbox.Atomic(metered, metered.commit)
 		}
 		if s.startFrom {
-			l.write = outbox.StartFrom(l.write, func(context.Context, string) (Account, error) { return Account{}, nil })
+			l.write = outbox.StartFrom(l.write, func(ctx context.Context, _ string) (Account, error) {
+				return Account{}, metered.send(ctx, func() error { return nil })
+			})
 		}
 
 		c := &clients{t: t, outbox: outboxtest.Open(t, l.write, l.table, keyInCall, outbox.Options{})}
@@ -221,7 +223,7 @@ func wantStoredOnce(t *testing.T, own *table, acknowledged []Receipt) {
 	}
 }
 
-// The quota suffices for 12 batches a second, for 20 with Atomic, and for 8 on new keys with StartFrom.
+// The quota suffices for 12 batches a second, for 20 with Atomic, and for 7 on new keys with StartFrom.
 func TestAnOutboxRecoversOnAStoreThatThrottles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes several seconds")
@@ -240,7 +242,7 @@ func TestAnOutboxRecoversOnAStoreThatThrottles(t *testing.T) {
 		"24 a second":                           {throttledScene{burst: 60, load: steadily(24)}, 55},
 		"a job of 50 keys":                      {throttledScene{burst: 60, load: jobOf(50)}, 55},
 
-		"4 a second after a burst with StartFrom": {throttledScene{burst: 60, load: afterABurst(4), startFrom: true}, 0},
+		"3 a second after a burst with StartFrom": {throttledScene{burst: 60, load: afterABurst(3), startFrom: true}, 0},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
+var errReset = errors.New("connection reset")
+
 // hookedTable only passes requests on, as a wrapper for metrics does. Its hook may fail one in place of a primary that is lost.
 type hookedTable struct {
 	*outbox.Store[numberedRow]
@@ -41,7 +43,6 @@ func (h hookedTable) Swap(ctx context.Context, key, token string, body []byte, p
 func TestDurableAnswers_AWrappedStoreKeepsNoReadAcrossAFailover(t *testing.T) {
 	t.Parallel()
 	ctx, c := t.Context(), newSynchronousCluster(t)
-	errReset := errors.New("connection reset")
 
 	tests := map[string]struct {
 		old         []string // The key has these inputs before.
@@ -65,7 +66,6 @@ func TestDurableAnswers_AWrappedStoreKeepsNoReadAcrossAFailover(t *testing.T) {
 	for key, tt := range tests {
 		assert.Value(inOneWrite.Provide(store).Call(ctx, key, tt.old))
 	}
-	assert.Value(inOneWrite.Provide(store).Call(ctx, "first", []string{"x"}))
 	c.standby.Quit()
 
 	var calls sync.WaitGroup
@@ -102,4 +102,31 @@ func TestDurableAnswers_AWrappedStoreKeepsNoReadAcrossAFailover(t *testing.T) {
 	}
 
 	c.failOver()
+}
+
+// The record that the call has read says that x is stored. It needs no write, and only its failed Find is left to do.
+func TestDurableAnswers_AWrappedStoreAnswersFromNoReadBeforeAFailover(t *testing.T) {
+	t.Parallel()
+	ctx, c := t.Context(), newSynchronousCluster(t)
+
+	write := outbox.New(identity[string], numberRow, outbox.Config{Retry: throughAFailover})
+	store := outbox.OnEngine[numberedRow](c.process("application_name", "wrapped").Kind("test"))
+	rival := write.Fold.Provide(outbox.OnEngine[numberedRow](c.interrupted().Kind("test")))
+
+	assert.Value(write.Provide(store).Call(ctx, "k", []string{"old"}))
+	c.standby.Quit()
+	assert.Value(rival.Call(ctx, "k", []string{"x"}))
+
+	failedOver := false
+	table := hookedTable{store, func(request string) error {
+		if request != "find" || failedOver {
+			return nil
+		}
+		failedOver = true
+		c.failOver()
+		return errReset
+	}}
+
+	assert.Value(write.Provide(table).Call(ctx, "k", []string{"old", "x"}))
+	assert.Equal(t, assert.Value(write.Fold.Read(store, ctx, "k")).State, 2)
 }
