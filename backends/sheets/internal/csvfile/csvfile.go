@@ -161,8 +161,8 @@ func (f *File) Records() iter.Seq2[Record, error] {
 
 // align returns one field per column. A short row is an error, because it may have been cut off.
 func (f *File) align(r Record) ([]string, error) {
-	if len(f.Columns) > 1 && slices.Equal(r.Fields, f.header.Fields) {
-		return nil, fmt.Errorf("line %d repeats the header", r.Line)
+	if len(f.Columns) > 1 && slices.Equal(r.Fields, f.header.Fields) || f.namesAllColumns(r) {
+		return nil, fmt.Errorf("line %d repeats the header; import joined files one by one", r.Line)
 	}
 	for i := range max(len(r.Fields), len(f.Columns)) {
 		switch named := i < len(f.Columns) && !blank(f.header.Fields[i]); {
@@ -186,6 +186,19 @@ func (f *File) align(r Record) ([]string, error) {
 		}
 	}
 	return fields, nil
+}
+
+// namesAllColumns reports whether r would match the columns of the header, in any order and spelling. A single column does not
+// count, because its name may well be a value.
+func (f *File) namesAllColumns(r Record) bool {
+	key := strings.TrimSpace(f.header.Fields[f.Key])
+	isKey := func(field string) bool { return strings.EqualFold(strings.TrimSpace(field), key) }
+	if !slices.ContainsFunc(r.Fields, isKey) || f.matched() < 2 { // Most rows need no further look.
+		return false
+	}
+
+	names := match(r.Fields, f.table)
+	return !slices.ContainsFunc(f.Columns, func(column string) bool { return column != "" && !slices.Contains(names, column) })
 }
 
 // followsLastHeader reports whether no field from i on has a header. A value there may be part of the one before it.
