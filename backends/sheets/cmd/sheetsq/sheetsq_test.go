@@ -112,7 +112,9 @@ func largeTable() []byte {
 		_ = w.Write([]string{fmt.Sprint("k", i), texts[i%len(texts)]}) // A buffer never fails.
 	}
 	w.Flush()
-	return out.Bytes()
+
+	// Unlike encoding/csv, export quotes a byte order mark, which import would drop at the start of a row.
+	return bytes.ReplaceAll(out.Bytes(), []byte("\ufeff"), []byte("\"\ufeff\""))
 }
 
 // fake is the service and the spreadsheet of a script.
