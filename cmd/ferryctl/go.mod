@@ -3,10 +3,10 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270108125800-1d5f3ffd3bdf
+	github.com/goferry/goferry v0.0.0-20270108152339-4d4b4f2a208d
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270105154400-cd9c35bcc135
-	github.com/goferry/goferry/backends/postgres v0.0.0-20270108113533-eaa42025a42a
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20270105192837-e62a976206bb
+	github.com/goferry/goferry/backends/postgres v0.0.0-20270108152339-4d4b4f2a208d
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20270108152339-4d4b4f2a208d
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/schollz/progressbar/v3 v3.19.1
