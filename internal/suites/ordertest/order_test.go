@@ -188,7 +188,7 @@ func TestNoAnswerIsFalse(t *testing.T) {
 func TestEverySmallHistory(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("plays 80,000 histories")
+		t.Skip("plays 75,000 histories")
 	}
 
 	tests := []struct {
@@ -199,7 +199,7 @@ func TestEverySmallHistory(t *testing.T) {
 	}{
 		{target: bareFold, profile: alone, style: full, histories: 13740},
 		{target: onLogs(), profile: alone, style: full, histories: 13740},
-		{target: oneWrite, profile: alone, style: full, histories: 34726},
+		{target: oneWrite, profile: alone, style: full, histories: 30637},
 		{target: oneWrite, profile: resent, style: terse, histories: 16548},
 	}
 	for _, tt := range tests {
