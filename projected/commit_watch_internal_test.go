@@ -32,6 +32,7 @@ func TestACopyIsRecognizedWithoutFollowingPointers(t *testing.T) {
 		"another value":   func(r *record) { r.extra = []int{1} },
 		"another type":    func(r *record) { r.extra = 1 },
 		"nil":             func(r *record) { r.extra = nil },
+		"no longer nil":   func(r *record) { r.absent = 1 },
 	} {
 		changed := original
 		change(&changed)
