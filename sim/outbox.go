@@ -28,6 +28,7 @@ import (
 // to 5,000 bytes and a record of 70 KB, each of which the table must either reject or keep exactly. After a rejection it must
 // work again within 15 seconds. Set Key and Input only if your store takes less, because plain names switch checks off. A prefix
 // before the default Key does not. An outbox refuses the empty ID, so the Kit uses "not empty" in its place.
+// Input must be able to make 900 different IDs for a key.
 //
 // The Kit notices if a table joins the key and the ID with a common separator, such as a colon. It misses
 // the same mistake with a longer one, as in key + ":row:" + id. If Key returns UUIDs, the Kit makes up another one, and tries
