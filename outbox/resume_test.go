@@ -152,7 +152,8 @@ func TestLoadedStates_ARetryOfLoadFindsANewRecord(t *testing.T) {
 		rival := l
 
 		l.write = outbox.StartFrom(l.write, func(context.Context, string) (Account, error) {
-			if loads++; loads == 1 {
+			loads++
+			if loads == 1 {
 				rival.mustCall(Payment{ID: "deposit", Cents: 100})
 				return Account{}, errThrottled
 			}

@@ -37,7 +37,8 @@ func (l *layout) measure(t reflect.Type) {
 		l.elem = lazyLayoutOf(t.Elem())
 	case kind == reflect.Array:
 		l.elem = lazyLayoutOf(t.Elem())
-		if l.fixed = l.elem().fixed; l.fixed {
+		l.fixed = l.elem().fixed
+		if l.fixed {
 			l.least = leastOfList(l.elem(), t.Len())
 		}
 	default:
