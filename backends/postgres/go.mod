@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270108162352-7439bfdbef7e
+	github.com/goferry/goferry v0.0.0-20270108164728-160ca8fbb631
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

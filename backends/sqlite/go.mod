@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270108162352-7439bfdbef7e
+	github.com/goferry/goferry v0.0.0-20270108164728-160ca8fbb631
 	golang.org/x/sys v0.49.0
 	modernc.org/sqlite v1.62.0
 )
