@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"slices"
 	"testing"
@@ -50,24 +51,20 @@ import (
 // which calls a token a fence, has the limits of that check.
 //
 // If open returns a result of [outbox.Atomic], [Kit.Test] also checks the sixth request. Whatever config says, it then
-// runs the pipeline twice: with WriteThrough and a cache, and without them. Let Server.Dial and the other functions that
+// runs the pipeline twice: with that request and a cache, and without them. Let Server.Dial and the other functions that
 // open the table return such a result too. RefuseRow, View and SecondHandle cannot assert its type, so keep your store in a variable.
 //
 // The sixth request must refuse a duplicate whose row differs from the first. To test that, the Kit offers it a row with
 // changed times, and the row of another ID. The table may refuse both.
 //
-// If config has WriteThrough and CacheBytes, the sixth request must not give every new key the same token, as a counter per
+// If config has CacheBytes, the sixth request must not give every new key the same token, as a counter per
 // key does. The Kit misses a counter that is combined with the key or shared by all keys, and a clock that ticks between any
-// two of its writes. It does not know that [outbox.Open] implies WriteThrough, so set that beside CacheBytes.
+// two of its writes.
 func ForOutbox[T outbox.Table[Row], Row any](
 	open func(t *testing.T) T, config outbox.Config, row func(id string) Row,
 ) *Kit[outbox.Table[Row], error, string, string, string, outbox.Record[[]string, Row], outbox.Result[Row]] {
 	if open == nil || row == nil {
 		panic("sim: ForOutbox: open or row is nil")
-	}
-
-	if config.SharedKeys { // As in outbox.New.
-		config.WriteThrough = true
 	}
 
 	// The Kit needs room for its own batches, and a window that never fills.
@@ -90,19 +87,24 @@ func ForOutbox[T outbox.Table[Row], Row any](
 	k.Input = func(_ string, n int) string { return k.usableInput(shortText(n)) } // A View may look for these IDs.
 	k.Log = func(record outbox.Record[[]string, Row]) []string { return record.State }
 	k.PendingKeys = outbox.Table[Row].PendingKeys
-	k.subject.WritesThrough = config.WriteThrough
+	k.subject.WritesThrough = true   // Until the table is known.
 	k.subject.ProjectsInParts = true // Insert need not be atomic.
 	k.subject.TableRow = func(result outbox.Result[Row]) string { return tablecheck.RowText(result.Row) }
 	k.subject.Table = tablecheck.Requests(config, row)
 
-	twoSteps, cached := config, config
-	twoSteps.SharedKeys, cached.SharedKeys = false, false
-	twoSteps.WriteThrough = false
-	cached.WriteThrough, cached.CacheBytes = true, 16<<20
+	uncached, cached := config, config
+	uncached.CacheBytes, cached.CacheBytes = -1, 16<<20
+	twoSteps := outbox.New(itself, step, uncached)
+	commit := twoSteps.Fold.Write
+	twoSteps.Fold.Write = func(
+		table outbox.Table[Row], ctx context.Context, key string, read, next outbox.Record[[]string, Row],
+	) (outbox.Record[[]string, Row], error) {
+		return commit(struct{ outbox.Table[Row] }{table}, ctx, key, read, next) // The wrapper hides the sixth method.
+	}
 	k.atomic = &atomicPipelines[outbox.Table[Row], error, string, string, string, outbox.Record[[]string, Row], outbox.Result[Row]]{
 		applyTo: tablecheck.IsAtomic[Row],
 		with:    outbox.New(itself, step, cached),
-		without: outbox.New(itself, step, twoSteps),
+		without: twoSteps,
 	}
 
 	if config.Window == 0 {
@@ -112,6 +114,8 @@ func ForOutbox[T outbox.Table[Row], Row any](
 		table := k.Open(t)
 		k.atomic.needed = tablecheck.IsAtomic(table)
 		k.atomic.ruledOut = !k.atomic.needed
+		_, isStore := table.(*outbox.Store[Row])
+		k.subject.WritesThrough = isStore || k.atomic.needed
 
 		checks := tablecheck.Checks[Row]{
 			Table: table, Config: config, Write: write, Row: row,
@@ -120,7 +124,6 @@ func ForOutbox[T outbox.Table[Row], Row any](
 				_, key := k.subject.NumberedKey()
 				return key.(string)
 			},
-			OnOneWrite: func() { k.subject.WritesThrough = true },
 		}
 		if k.atomic.needed {
 			checks.Write = k.atomic.without

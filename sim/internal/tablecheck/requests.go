@@ -21,7 +21,6 @@ type tableChecks[Row any] struct {
 	row        func(id string) Row
 	maxRequest int
 	finds      bool // The table implements Find.
-	onOneWrite func()
 	recovery   *recovery[Row]
 }
 
@@ -59,7 +58,6 @@ func (c tableChecks[Row]) checkRecords(ctx context.Context, table outbox.Table[R
 	next, _, _ := commit.Step(absent, id)
 	_, err := commit.Write(watched, ctx, key, absent, next)
 	if errors.Is(err, bundled.ErrWrapped) { // No pipeline commits through its Swap, so there is nothing to watch.
-		c.onOneWrite()
 		_, err = commit.Write(table, ctx, key, absent, next)
 		return err
 	}

@@ -46,15 +46,12 @@ type Checks[Row any] struct {
 	Input     func(key string, n int) string
 	View      func(table outbox.Table[Row], ctx context.Context, key string) ([]string, error)
 	RefuseRow func(table outbox.Table[Row], key, id string) (allow func())
-
-	// OnOneWrite is called if the table commits no input before its row, whatever Config says, as postgres.OpenTable does.
-	OnOneWrite func()
 }
 
 // Run returns the first fault of the table as an error, or else the checks that it could not try.
 func (c Checks[Row]) Run(ctx context.Context) ([]kit.Gap, error) {
 	checks := tableChecks[Row]{
-		write: c.Write, row: c.Row, maxRequest: requestSize(c.Config), finds: c.Config.Window == 0, onOneWrite: c.OnOneWrite,
+		write: c.Write, row: c.Row, maxRequest: requestSize(c.Config), finds: c.Config.Window == 0,
 	}
 
 	key, other := c.NewKey(), c.NewKey()
@@ -113,17 +110,12 @@ func (c Checks[Row]) inputsFrom(first int) func(key string, n int) string {
 func (c Checks[Row]) runAtomic(ctx context.Context, names nameChecks[Row]) ([]kit.Gap, error) {
 	sixth := atomicChecks[Row]{
 		nameChecks: names, commit: atomicCommitOf(c.Table), newKey: c.NewKey, refuseRow: c.RefuseRow,
-		cached: c.Config.WriteThrough && c.Config.CacheBytes > 0 && !c.Config.SharedKeys,
+		cached: c.Config.CacheBytes > 0,
 	}
 	if err := sixth.checkAll(ctx); err != nil {
 		return nil, err
 	}
-
-	gaps := sixth.gaps
-	if c.Config.CacheBytes > 0 && !c.Config.WriteThrough {
-		gaps = append(gaps, kit.Gap{What: "tokens that repeat under the cache of outbox.Open", Why: "needs Config.WriteThrough"})
-	}
-	return gaps, nil
+	return sixth.gaps, nil
 }
 
 // IsAtomic reports whether table is a result of [outbox.Atomic].
