@@ -27,7 +27,7 @@ func (p *referrer[S, I, Row]) explainUndecodable(table Table[Row], ctx context.C
 	if isTransient(err) {
 		return err
 	}
-	accepted := slices.Concat(withRows, record.outbox.IDs(), blame.AcceptedIDs[string](recordErr))
+	accepted := slices.Concat(withRows, record.outbox.ids(), blame.AcceptedIDs[string](recordErr))
 
 	switch {
 	case recordErr != nil:

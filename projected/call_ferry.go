@@ -20,7 +20,7 @@ func mayAnswerEarly(ctx context.Context) (callctx.CallProgress, bool) {
 	return callProgress, inFerry && ctx.Value(schedule.SlotKey{}) != nil
 }
 
-// projectInFerry projects a committed record, and lets the ferry answer the callers if that takes too long.
+// projectInFerry projects a committed record that is pending, and lets the ferry answer the callers if that takes too long.
 func (b *bound[R, E, K, I, ID, S, O]) projectInFerry(
 	ctx context.Context, callProgress callctx.CallProgress, key K, inputs []I, results []O, record *S,
 	earlier []*ticket, releaseTicket *func(),
@@ -28,7 +28,7 @@ func (b *bound[R, E, K, I, ID, S, O]) projectInFerry(
 	callProgress.Tell(b.earlyOutcomes(inputs, results))
 	defer callProgress.Tell(nil)
 
-	if !callProgress.CanDetach() || !b.isPending(record) {
+	if !callProgress.CanDetach() {
 		pending, cause := b.projectCommitted(ctx, key, inputs, record, earlier, nil)
 		return b.outcomes(inputs, results, pending, cause)
 	}

@@ -32,14 +32,14 @@ type rowAccess interface {
 	// submitThrough hands op to a group, and waits for its result.
 	submitThrough(ctx context.Context, op *throughOp) error
 	// beginRound makes the first round trip of a round, after which the transaction has a brief lock timeout.
-	beginRound(ctx context.Context, conn *pgx.Conn, serverState, lock, read statement) error
+	beginRound(ctx context.Context, conn *pgx.Conn, lock, read statement) error
 	// commitRound makes the second. checks follow the writes.
 	commitRound(ctx context.Context, conn *pgx.Conn, writes, checks []statement) error
 }
 
-// newRowTable starts the workers of its groups.
-func newRowTable(d *DB, clauses rowClauses, access rowAccess) *rowTable {
-	t := &rowTable{db: d, sql: newRowTableQueries(clauses.placeholders(d.config.Schema)), access: access}
+// newRowTable starts the workers of its groups. roundSettings is for [newRoundQueries].
+func newRowTable(d *DB, clauses rowClauses, roundSettings string, access rowAccess) *rowTable {
+	t := &rowTable{db: d, sql: newRowTableQueries(clauses.placeholders(d.config.Schema), roundSettings), access: access}
 
 	t.recordReads = share.New(groupConfig(d, t.readRecords))
 	t.settles = newWriteGroup(d, t.settle)
@@ -57,12 +57,14 @@ type rowTableQueries struct {
 	settle, settleOne, put, putSingles, remove, readWithRows string
 
 	through throughQueries
+	rounds  roundQueries
 }
 
 // newRowTableQueries takes the result of [rowClauses.placeholders].
-func newRowTableQueries(r *strings.Replacer) rowTableQueries {
+func newRowTableQueries(r *strings.Replacer, roundSettings string) rowTableQueries {
 	return rowTableQueries{
 		through: newThroughQueries(r),
+		rounds:  newRoundQueries(r, roundSettings),
 
 		// Arguments: kinds, keys, fences, whether there is a view, views; and for the rows: the
 		// numbers of their operations, ids, bodies.

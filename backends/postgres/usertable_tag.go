@@ -35,13 +35,14 @@ func tagged(body []byte) ([]byte, error) {
 	return slices.Concat([]byte(tagPrefix), body[1:]), nil
 }
 
-// untagged returns record with the body that its outbox has written.
+// untagged returns record with the body that its outbox has written. It may overwrite the body of its argument.
 func untagged(record durable.StoredRecord) (durable.StoredRecord, error) {
 	if record.Fence == 0 {
 		return record, nil
 	}
-	if rest, ok := bytes.CutPrefix(record.Body, []byte(tagPrefix)); ok {
-		record.Body = slices.Concat([]byte("{"), rest)
+	if bytes.HasPrefix(record.Body, []byte(tagPrefix)) {
+		record.Body = record.Body[len(tagPrefix)-1:]
+		record.Body[0] = '{'
 		return record, nil
 	}
 

@@ -5,6 +5,8 @@
 // last write.
 package lastwrite
 
+import "strings"
+
 // MinEntries is how many entries a generation holds at least. An entry that is too large for that is not cached, so that a
 // few large values cannot displace all others.
 const MinEntries = 64
@@ -43,6 +45,7 @@ type Cache[F comparable, V any] struct {
 }
 
 type entry[F comparable, V any] struct {
+	key   string // A copy, because a caller's key may be a part of a large request.
 	value V
 	bytes int
 	fence F
@@ -76,12 +79,17 @@ func (c *Cache[F, V]) Put(key string, write Write[F, V], generationBytes int) {
 		c.startGeneration()
 	}
 
-	c.young[key] = &entry[F, V]{
+	if last == nil {
+		last = &entry[F, V]{key: strings.Clone(key)}
+	}
+	*last = entry[F, V]{
+		key:    last.key,
 		value:  write.Value,
 		bytes:  write.Bytes,
 		fence:  write.Fence,
 		usable: !hasOtherWriter && !write.NeededRead,
 	}
+	c.young[last.key] = last
 	c.youngBytes += write.Bytes
 }
 
@@ -101,7 +109,8 @@ func (c *Cache[F, V]) Take(key string) (value V, ok bool) {
 // random processes, a key's own last write says nothing about its next, and at least half of what Take returns is stale.
 func (c *Cache[F, V]) Calm() bool { return c.untilCalm == 0 }
 
-// Peek returns the cached value of key, whether or not Take would. It returns nil if there is none.
+// Peek returns the cached value of key, whether or not Take would. It returns nil if there is none. The next
+// Put of key overwrites the target.
 func (c *Cache[F, V]) Peek(key string) *V {
 	e := c.find(key)
 	if e == nil {

@@ -23,13 +23,13 @@ func TestAWorkerYieldsWhileItsBatchGrows(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				g := New(Config[int]{Max: 8}) // It has no workers, so the queue only grows.
 				defer g.Close()
-				g.Enqueue(0)
+				g.Enqueue(new(Ticket[int]), 0)
 
 				yields := 0
 				g.gather(func() {
 					if yields < len(test.arrivals) {
 						for op := range test.arrivals[yields] {
-							g.Enqueue(op)
+							g.Enqueue(new(Ticket[int]), op)
 						}
 					}
 					yields++

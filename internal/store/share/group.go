@@ -307,11 +307,6 @@ func (g *Group[T]) run(ctx context.Context, c *call, members []*member[T], ops [
 		return false
 	}
 
-	if g.config.Timeout > 0 {
-		var stop context.CancelFunc
-		ctx, stop = context.WithTimeout(ctx, g.config.Timeout)
-		defer stop()
-	}
 	if g.config.Slow > 0 {
 		slowTimer := time.AfterFunc(g.config.Slow, func() { g.replaceWorker(c) })
 		defer slowTimer.Stop()
@@ -329,7 +324,11 @@ func (g *Group[T]) run(ctx context.Context, c *call, members []*member[T], ops [
 // takeBatchLocked moves up to Config.Max members from the front of the queue to c, and drops those whose context has
 // ended. It returns the context of c. If no member remains, c does not count as running.
 func (g *Group[T]) takeBatchLocked(c *call) (ctx context.Context, members []*member[T], ops []T) {
-	ctx, c.cancel = context.WithCancel(context.Background())
+	if g.config.Timeout > 0 {
+		ctx, c.cancel = context.WithTimeout(context.Background(), g.config.Timeout)
+	} else {
+		ctx, c.cancel = context.WithCancel(context.Background())
+	}
 
 	n := min(len(g.queue), g.config.Max)
 	members = slices.DeleteFunc(slices.Clone(g.queue[:n]), (*member[T]).cancelled)

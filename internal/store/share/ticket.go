@@ -7,15 +7,17 @@ import (
 )
 
 // Ticket is an operation whose caller does not block in [Group.Do], because it takes part in the call. It saves that caller a
-// goroutine and a context. Make one with [Group.Enqueue].
+// goroutine and a context. The zero value is ready for [Group.Enqueue], which takes each ticket only once.
 type Ticket[T any] struct {
 	group  *Group[T]
 	member member[T]
 }
 
-// Enqueue queues op, and returns at once. It ignores Config.Gate and Config.Inline.
-func (g *Group[T]) Enqueue(op T) *Ticket[T] {
-	t := &Ticket[T]{group: g, member: member[T]{ctx: context.Background(), op: op, answer: make(chan error, 1)}}
+// Enqueue queues op under the ticket t, and returns at once. It ignores Config.Gate and Config.Inline.
+func (g *Group[T]) Enqueue(t *Ticket[T], op T) {
+	const answers = 2 // That of Notify, and the result.
+	t.group = g
+	t.member = member[T]{ctx: context.Background(), op: op, answer: make(chan error, answers)}
 
 	g.mu.Lock()
 	if g.closed {
@@ -26,27 +28,34 @@ func (g *Group[T]) Enqueue(op T) *Ticket[T] {
 	g.mu.Unlock()
 
 	g.changed.Signal()
-	return t
 }
 
-// Answer gets the error of the operation once, unless the ticket is abandoned before its call.
-func (t *Ticket[T]) Answer() <-chan error { return t.member.answer }
+// Notify gives the caller an answer ahead of the result of its operation. Config.Run may call it once.
+func (t *Ticket[T]) Notify(answer error) { t.member.answer <- answer }
 
 // Abandon says that the caller no longer waits. It has the effect that the end of its context has in [Group.Do]. Call it at
 // most once.
 func (t *Ticket[T]) Abandon() { t.group.abandon(&t.member) }
 
-// Await calls wait, which must return false if stop is closed before it has what it waits for. Await returns false once ctx
-// has ended. Like [Group.Do], it avoids calling Done for a short wait, and then may call wait twice.
-func (t *Ticket[T]) Await(ctx context.Context, wait func(stop <-chan struct{}) bool) bool {
+// Await returns the next answer, or the error of ctx. A ticket that is abandoned before its call gets no answer. Like
+// [Group.Do], Await avoids calling Done for a short wait.
+func (t *Ticket[T]) Await(ctx context.Context) error {
 	if lazy.Patient(ctx, maxLazyWait) {
 		t.group.mu.Lock()
 		tick := t.group.nextTickLocked()
 		t.group.mu.Unlock()
 
-		if wait(tick) {
-			return true
+		select {
+		case answer := <-t.member.answer:
+			return answer
+		case <-tick:
 		}
 	}
-	return wait(ctx.Done())
+
+	select {
+	case answer := <-t.member.answer:
+		return answer
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }

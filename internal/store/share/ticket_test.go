@@ -11,23 +11,45 @@ import (
 	"github.com/goferry/goferry/internal/store/share"
 )
 
+func enqueue(g *share.Group[time.Duration], op time.Duration) *share.Ticket[time.Duration] {
+	ticket := new(share.Ticket[time.Duration])
+	g.Enqueue(ticket, op)
+	return ticket
+}
+
 func TestTicketsShareACallUnlessTheyAreAbandoned(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		g, sizes := sleeping(share.Config[time.Duration]{})
-		running := g.Enqueue(time.Hour)
+		running := enqueue(g, time.Hour)
 		synctest.Wait()
 
-		queued := []*share.Ticket[time.Duration]{g.Enqueue(0), g.Enqueue(0), g.Enqueue(0)}
+		queued := []*share.Ticket[time.Duration]{enqueue(g, 0), enqueue(g, 0), enqueue(g, 0)}
 		queued[1].Abandon()
 		running.Abandon()
 
-		assert.ErrorIs(t, <-running.Answer(), context.Canceled)
-		assert.NoError(t, <-queued[0].Answer())
-		assert.NoError(t, <-queued[2].Answer())
+		assert.ErrorIs(t, running.Await(t.Context()), context.Canceled)
+		assert.NoError(t, queued[0].Await(t.Context()))
+		assert.NoError(t, queued[2].Await(t.Context()))
 		assert.EqualSlices(t, *sizes, []int{1, 2})
 
 		g.Close()
-		assert.ErrorIs(t, <-g.Enqueue(0).Answer(), share.ErrClosed)
+		assert.ErrorIs(t, enqueue(g, 0).Await(t.Context()), share.ErrClosed)
+	})
+}
+
+func TestANotificationPrecedesTheResultAndBlocksNoWorker(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		var ticket share.Ticket[int]
+		g := share.New(share.Config[int]{Workers: 1, Max: 1, Run: func(context.Context, []int) []error {
+			ticket.Notify(share.ErrAlone)
+			return []error{nil}
+		}})
+		g.Enqueue(&ticket, 0)
+		synctest.Wait()
+		g.Close()
+
+		assert.ErrorIs(t, ticket.Await(t.Context()), share.ErrAlone)
+		assert.NoError(t, ticket.Await(t.Context()))
 	})
 }
 
@@ -60,18 +82,10 @@ func TestAPatientTicketWatchesItsContextOnlyInALongWait(t *testing.T) {
 			defer cancel()
 			ctx := &countingDone{Context: patient}
 
-			ticket := g.Enqueue(test.call)
+			ticket := enqueue(g, test.call)
 			defer ticket.Abandon()
-			answered := ticket.Await(ctx, func(stop <-chan struct{}) bool {
-				select {
-				case <-ticket.Answer():
-					return true
-				case <-stop:
-					return false
-				}
-			})
 
-			assert.Equal(t, answered, test.answered)
+			assert.Equal(t, ticket.Await(ctx) == nil, test.answered)
 			assert.Equal(t, ctx.calls, test.doneCalls)
 		})
 	}
