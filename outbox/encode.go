@@ -68,7 +68,7 @@ func (p *pipeline[S, I, Row]) encodeOutbox(entries []Entry[Row]) (encodedOutbox,
 }
 
 // encodeRest returns the body that replaces r in the store, but with an empty outbox.
-func (p *pipeline[S, I, Row]) encodeRest(r Record[S, Row]) ([]byte, error) {
+func (p *pipeline[S, I, Row]) encodeRest(r *Record[S, Row]) ([]byte, error) {
 	if r.order.NoState {
 		return encodeWithoutState(r.version+1, r.order), nil
 	}

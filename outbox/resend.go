@@ -40,10 +40,7 @@ func toResend[S, Row any](next Record[S, Row], err error) (_ Record[S, Row], ok 
 	return next, next.resent != nil
 }
 
-// resentChange returns the encoded batch of r, if the fold is resending that in place of the record of key with this token.
-func (r *Record[S, Row]) resentChange(key, token string) (c change[S, Row], ok bool) {
-	if r.resent == nil || r.resent.key != key || r.resent.token != token {
-		return c, false
-	}
-	return r.resent.change, true
+// replaces reports whether f was encoded for the record of key with this token. f may be nil.
+func (f *failedCommit[S, Row]) replaces(key, token string) bool {
+	return f != nil && f.key == key && f.token == token
 }
