@@ -3,51 +3,47 @@ package outbox_test
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"testing"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/store/bundled"
 	"github.com/goferry/goferry/outbox"
 )
 
-var cachedAndShared = outbox.Config{SharedKeys: true, CacheBytes: 1 << 20}
-
-// guessCountingEngine counts the commits of cached records. It claims to have rounds, but gives no place in one.
-type guessCountingEngine struct {
-	*storingEngine
-	right, wrong int
-}
-
-func (*guessCountingEngine) Traits() bundled.Traits { return bundled.Traits{HasRounds: true} }
-
-func (e *guessCountingEngine) CommitUnread(
-	ctx context.Context, key string, fence backends.Fence, body []byte, rows []durable.StoredRow,
-) (backends.Fence, error) {
-	next, err := e.storingEngine.CommitUnread(ctx, key, fence, body, rows)
-	if err == nil {
-		e.right++
-	} else {
-		e.wrong++
-	}
-	return next, err
-}
-
-// cacheRivals are two processes on one store. Only ours has a cache, which starts with all keys.
+// cacheRivals are two processes on one engine. Only ours has a cache, which starts with all keys.
 type cacheRivals struct {
-	guesses *guessCountingEngine
-
 	// Each makes so many writes, to one key after another.
 	ours, theirs func(writes int)
+
+	right, wrong int // The commits of cached records that have succeeded, and those that have failed.
 }
 
 const rivalKeys = 20
 
-func newCacheRivals(t *testing.T, config outbox.Config) cacheRivals {
-	engine := &guessCountingEngine{storingEngine: newStoringEngine()}
-	process := func(name string, config outbox.Config) func(int) {
-		call := counter(config).Provide(outbox.OnEngine[int](engine)).Call
+// withRounds returns a table that claims to have rounds, but gives no place in one.
+func withRounds(engine *storingEngine) outbox.Table[int] { return outbox.OnEngine[int](engine) }
+
+// withAtomic returns a table on which processes cannot queue.
+func withAtomic(engine *storingEngine) outbox.Table[int] {
+	commit := func(ctx context.Context, key, token string, body []byte, entries []outbox.Entry[int]) (string, error) {
+		var rows []durable.StoredRow
+		for _, entry := range entries {
+			rows = append(rows, durable.StoredRow{ID: entry.ID, Body: fmt.Append(nil, entry.Row)})
+		}
+
+		fence, _ := strconv.Atoi(token) // The empty token is 0.
+		next, err := engine.CommitUnread(ctx, key, backends.Fence(fence), body, rows)
+		return strconv.Itoa(int(next)), err
+	}
+	return outbox.Atomic(outbox.OnEngine[int](engine), commit)
+}
+
+func newCacheRivals(t *testing.T, tableOn func(*storingEngine) outbox.Table[int]) *cacheRivals {
+	engine := newStoringEngine()
+	process := func(name string, write outbox.Pipeline[int, string, int]) func(int) {
+		call := write.Provide(tableOn(engine)).Call
 		n := 0
 		return func(writes int) {
 			for range writes {
@@ -57,13 +53,37 @@ func newCacheRivals(t *testing.T, config outbox.Config) cacheRivals {
 		}
 	}
 
-	r := cacheRivals{engine, process("ours", config), process("theirs", outbox.Config{WriteThrough: true})}
+	r := new(cacheRivals)
+	r.ours = process("ours", r.countingGuesses(counter(cached)))
+	r.theirs = process("theirs", counter(outbox.Config{}))
 	r.ours(rivalKeys)
 	return r
 }
 
+func (r *cacheRivals) countingGuesses(write outbox.Pipeline[int, string, int]) outbox.Pipeline[int, string, int] {
+	type record = outbox.Record[int, int]
+	fold, guessed := write.Fold, false
+
+	write.Fold.Guess = func(table outbox.Table[int], key string, ids []string) (guess record, ok bool) {
+		guess, guessed = fold.Guess(table, key, ids)
+		return guess, guessed
+	}
+	write.Fold.Write = func(table outbox.Table[int], ctx context.Context, key string, read, next record) (record, error) {
+		stored, err := fold.Write(table, ctx, key, read, next)
+		switch {
+		case guessed && err == nil:
+			r.right++
+		case guessed:
+			r.wrong++
+		}
+		guessed = false
+		return stored, err
+	}
+	return write
+}
+
 // contend imitates rounds, in which a process often gets the same keys several times before its rival does.
-func (r cacheRivals) contend() {
+func (r *cacheRivals) contend() {
 	for range 10 {
 		r.ours(3 * rivalKeys)
 		r.theirs(rivalKeys)
@@ -74,39 +94,39 @@ func (r cacheRivals) contend() {
 func TestTheCacheStandsAsideUntilItsRivalHasGone(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		config                outbox.Config
+		tableOn               func(*storingEngine) outbox.Table[int]
 		wrong, readsAfterward int
 	}{
-		"with SharedKeys": {cachedAndShared, 1, 256},
-		"without":         {cached, 10, rivalKeys},
+		"rounds": {withRounds, 1, 256},
+		"Atomic": {withAtomic, 10, rivalKeys},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			r := newCacheRivals(t, test.config)
+			r := newCacheRivals(t, test.tableOn)
 			r.contend()
-			assert.Equal(t, r.guesses.wrong, test.wrong)
+			assert.Equal(t, r.wrong, test.wrong)
 
-			r.guesses.right = 0
+			r.right = 0
 			r.ours(test.readsAfterward)
-			assert.Equal(t, r.guesses.right, 0)
+			assert.Equal(t, r.right, 0)
 
 			r.ours(100)
-			assert.Equal(t, r.guesses.right, 100)
+			assert.Equal(t, r.right, 100)
 		})
 	}
 }
 
 func TestARareForeignWriteCostsRoutedKeysTenReads(t *testing.T) {
 	t.Parallel()
-	for _, config := range []outbox.Config{cachedAndShared, cached} {
-		r := newCacheRivals(t, config)
+	for _, tableOn := range []func(*storingEngine) outbox.Table[int]{withRounds, withAtomic} {
+		r := newCacheRivals(t, tableOn)
 		for range 5 {
 			r.theirs(1)
 			r.ours(100)
 		}
 
 		// One read follows the wrong guess, eight are of other keys, and one is of that key's next batch.
-		assert.Equal(t, r.guesses.wrong, 5)
-		assert.Equal(t, r.guesses.right, 5*90)
+		assert.Equal(t, r.wrong, 5)
+		assert.Equal(t, r.right, 5*90)
 	}
 }

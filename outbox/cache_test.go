@@ -5,25 +5,35 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/bundled"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 
-var cached = outbox.Config{WriteThrough: true, CacheBytes: 1 << 20}
+var cached = outbox.Config{CacheBytes: 1 << 20}
 
-// checkingEngine is a hintedEngine on which a batch can skip its read. It also lists its reads.
+// checkingEngine is a hintedEngine on which a batch can skip its read. It also lists its reads, and the attempts to
+// join a round, all of which fail.
 type checkingEngine struct {
 	hintedEngine
-	outboxtest.NoRounds
 	unreadErr error // The result of CommitUnread.
+	smallPool bool
 }
 
 func newCheckingEngine() *checkingEngine {
 	return &checkingEngine{hintedEngine: hintedEngine{through: noFault}}
+}
+
+func (e *checkingEngine) Traits() bundled.Traits { return bundled.Traits{HasRounds: !e.smallPool} }
+
+func (e *checkingEngine) JoinRound(context.Context, string, []string, bool, time.Duration) bundled.Place[durable.StoredRow] {
+	e.calls = append(e.calls, "join")
+	return nil
 }
 
 func (e *checkingEngine) ReadWithRows(context.Context, string, []string) (durable.StoredRecord, []durable.StoredRow, error) {
@@ -53,9 +63,9 @@ func TestGuessesAreChecked_AFailedOneLeadsToARead(t *testing.T) {
 		result, want error
 		calls        string
 	}{
-		"a conflict":         {result: &backends.Error{Class: backends.ErrConflict}, calls: "unread read through"},
-		"a lock":             {result: refusal(errDown), calls: "unread read through"},
-		"a bad row":          {result: refusal(backends.ErrInvalid), calls: "unread read through"},
+		"a conflict":         {result: &backends.Error{Class: backends.ErrConflict}, calls: "unread join read through"},
+		"a lock":             {result: refusal(errDown), calls: "unread join read through"},
+		"a bad row":          {result: refusal(backends.ErrInvalid), calls: "unread join read through"},
 		"a throttle":         {result: refusal(pauseError{}), want: pauseError{}, calls: "unread"},
 		"an unknown outcome": {result: errDown, want: backends.ErrUnknown, calls: "unread"},
 	} {
@@ -70,27 +80,8 @@ func TestGuessesAreChecked_AFailedOneLeadsToARead(t *testing.T) {
 			assert.Equal(t, engine.takeCalls(), test.calls)
 
 			assert.Value(call(t.Context(), "k", []string{"b"}))
-			assert.Equal(t, engine.takeCalls(), "read through")
+			assert.Equal(t, engine.takeCalls(), "join read through")
 		})
-	}
-}
-
-func TestWhichConfigsSkipReads(t *testing.T) {
-	t.Parallel()
-	for _, test := range []struct {
-		config outbox.Config
-		calls  string
-	}{
-		{cached, "read through unread"},
-		{outbox.Config{WriteThrough: true}, "read through read through"},
-		{outbox.Config{WriteThrough: true, CacheBytes: 1000}, "read through read through"},
-		{outbox.Config{CacheBytes: 1 << 20}, "read commit settle read commit settle"},
-	} {
-		engine := newCheckingEngine()
-		call := counter(test.config).Provide(outbox.OnEngine[int](engine)).Call
-		assert.Value(call(t.Context(), "k", []string{"a"}))
-		assert.Value(call(t.Context(), "k", []string{"b"}))
-		assert.Equal(t, engine.takeCalls(), test.calls)
 	}
 }
 
@@ -124,7 +115,7 @@ func TestOnlyAStoreThatChecksHasGuesses(t *testing.T) {
 	for _, table := range []outbox.Table[int]{
 		outbox.InMemory[int](),
 		outbox.OnEngine[int](&hintedEngine{through: noFault}),
-		outbox.OnEngine[int](wrappedEngine{newCheckingEngine()}),
+		outbox.OnEngine[int](outboxtest.InTwoWrites(newCheckingEngine())),
 	} {
 		assert.Value(write.Provide(table).Call(t.Context(), "k", []string{"a"}))
 		_, ok := write.Fold.Guess(table, "k", nil)

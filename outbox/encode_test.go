@@ -46,7 +46,7 @@ func TestOversizedRowsAreEncodedFewTimes(t *testing.T) {
 	const maxBytes = 10_000
 
 	for _, test := range []struct{ from, to, most int }{{100, 101, 2}, {0, 256, 9}} {
-		for _, config := range []outbox.Config{{}, {WriteThrough: true}, {Window: 10}} {
+		for _, config := range []outbox.Config{{}, {Window: 10}} {
 			config.MaxBytes = maxBytes
 			store := outbox.OnEngine[memo](&hintedEngine{through: noFault})
 			lanes := ferry.PerKey(ferry.Config{}, func(memo) string { return "k" }, memos(config).Provide(store).Call)

@@ -3,6 +3,7 @@ package outbox_test
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/goferry/goferry/backends"
@@ -18,10 +19,21 @@ type storingEngine struct {
 	mu      sync.Mutex
 	records map[string]durable.StoredRecord // guarded by mu
 	rows    map[string][]durable.StoredRow  // guarded by mu
+	writes  []string                        // guarded by mu
 }
 
 func newStoringEngine() *storingEngine {
 	return &storingEngine{records: map[string]durable.StoredRecord{}, rows: map[string][]durable.StoredRow{}}
+}
+
+// takeWrites returns the writes of records since the last takeWrites.
+func (e *storingEngine) takeWrites() string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	writes := strings.Join(e.writes, " ")
+	e.writes = nil
+	return writes
 }
 
 func (e *storingEngine) Read(_ context.Context, key string) (durable.StoredRecord, error) {
@@ -52,14 +64,14 @@ func (e *storingEngine) Put(_ context.Context, key string, rows []durable.Stored
 func (e *storingEngine) Commit(_ context.Context, key string, fence backends.Fence, next durable.StoredRecord) (durable.StoredRecord, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.replaceLocked(key, fence, next, nil)
+	return e.replaceLocked("commit", key, fence, next, nil)
 }
 
 func (e *storingEngine) Settle(_ context.Context, key string, fence backends.Fence, _ []byte, rows []durable.StoredRow) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
-	_, err := e.replaceLocked(key, fence, durable.StoredRecord{Body: e.records[key].Body}, rows)
+	_, err := e.replaceLocked("settle", key, fence, durable.StoredRecord{Body: e.records[key].Body}, rows)
 	return err
 }
 
@@ -69,7 +81,7 @@ func (e *storingEngine) CommitWithRows(
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
-	stored, err := e.replaceLocked(key, fence, durable.StoredRecord{Body: body}, rows)
+	stored, err := e.replaceLocked("through", key, fence, durable.StoredRecord{Body: body}, rows)
 	return stored.Fence, err
 }
 
@@ -85,14 +97,15 @@ func (e *storingEngine) CommitUnread(
 		}
 	}
 
-	stored, err := e.replaceLocked(key, fence, durable.StoredRecord{Body: body}, rows)
+	stored, err := e.replaceLocked("unread", key, fence, durable.StoredRecord{Body: body}, rows)
 	return stored.Fence, err
 }
 
 // replaceLocked stores next and rows if the record of key has this fence.
 func (e *storingEngine) replaceLocked(
-	key string, fence backends.Fence, next durable.StoredRecord, rows []durable.StoredRow,
+	request, key string, fence backends.Fence, next durable.StoredRecord, rows []durable.StoredRow,
 ) (durable.StoredRecord, error) {
+	e.writes = append(e.writes, request)
 	if e.records[key].Fence != fence {
 		return durable.StoredRecord{}, &backends.Error{Class: backends.ErrConflict}
 	}

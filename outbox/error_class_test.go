@@ -12,7 +12,7 @@ import (
 // The reply is lost and the Swap refused within one attempt, so the fold sees only one error.
 func TestWrappedErrors_ARefusedFallbackDoesNotHideALostCommit(t *testing.T) {
 	t.Parallel()
-	l, tx := newTxLedger(t, outbox.Config{WriteThrough: true, Retry: noRetries})
+	l, tx := newTxLedger(t, outbox.Config{Retry: noRetries})
 	tx.driver = func(send func() error) error {
 		assert.Must(t, send())
 		tx.swapFault = func() error { return refusal(errThrottled) }
@@ -29,7 +29,7 @@ func TestWrappedErrors_ARefusedFallbackDoesNotHideALostCommit(t *testing.T) {
 
 func TestATableThatOnlyRefusesStaysARefusal(t *testing.T) {
 	t.Parallel()
-	l, tx := newTxLedger(t, outbox.Config{WriteThrough: true, Retry: noRetries})
+	l, tx := newTxLedger(t, outbox.Config{Retry: noRetries})
 	tx.driver = failingWith(refusal(errThrottled))
 	tx.swapFault = func() error { return refusal(errThrottled) }
 

@@ -53,7 +53,7 @@ func TestABadRowDoesNotStallASharedTopic(t *testing.T) {
 	}
 }
 
-func TestSharedKeysRecoverUnderContinuingLoad(t *testing.T) {
+func TestKeysOfSeveralProcessesRecoverUnderContinuingLoad(t *testing.T) {
 	skipScenesIfShort(t)
 
 	for _, processes := range []int{1, 2, 3, 5, 8} {

@@ -289,7 +289,7 @@ func TestAnOutageCostsFewRequests(t *testing.T) {
 				})
 			}
 
-			_, err := newLedger(t, table, outbox.Config{WriteThrough: true}).call(payments(0, 1)...)
+			_, err := newLedger(t, table, outbox.Config{}).call(payments(0, 1)...)
 			assert.ErrorIs(t, err, errDown)
 			assert.Equal(t, len(*own.requests), want)
 		})

@@ -16,10 +16,16 @@ import (
 
 func TestAnEngineStoresEachRowAsItsJSON(t *testing.T) {
 	t.Parallel()
-	for _, config := range []outbox.Config{{}, {WriteThrough: true}, cached} {
+	for _, test := range []struct {
+		config      outbox.Config
+		inTwoWrites bool
+	}{{inTwoWrites: true}, {}, {config: cached}} {
 		engine := newStoringEngine()
 		store := outbox.OnEngine[int](engine)
-		call := counter(config).Provide(store).Call
+		if test.inTwoWrites {
+			store = outbox.OnEngine[int](outboxtest.InTwoWrites(engine))
+		}
+		call := counter(test.config).Provide(store).Call
 
 		assert.Must(t, assert.Err(call(t.Context(), "k", []string{"b", "a"})))
 		assert.Must(t, assert.Err(call(t.Context(), "k", []string{"c"})))
@@ -61,7 +67,7 @@ func TestAStoreRejectsTheTokenOfAnotherTable(t *testing.T) {
 	t.Parallel()
 	engine, other := newStoringEngine(), newTable()
 	store := outbox.OnEngine[Receipt](engine)
-	l := newLedger(t, other, outbox.Config{WriteThrough: true})
+	l := newLedger(t, other, outbox.Config{})
 	l.mustCall(payIn)
 
 	read := l.record()
@@ -80,7 +86,7 @@ func TestAFailedCommitNamesItsKey(t *testing.T) {
 	cancel()
 
 	store := outbox.OnEngine[int](&hintedEngine{through: func() error { return errDown }})
-	commit := counter(outbox.Config{WriteThrough: true, Window: 1}).Fold
+	commit := counter(outbox.Config{Window: 1}).Fold
 
 	for _, test := range []struct {
 		ctx  context.Context

@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/base/callctx"
 	"github.com/goferry/goferry/internal/store/bundled"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -85,7 +86,7 @@ func counter(config outbox.Config) outbox.Pipeline[int, string, int] {
 	return outbox.New(func(id string) string { return id }, step, config)
 }
 
-func TestWhenWriteThroughTakesTwoSteps(t *testing.T) {
+func TestWhenOneWriteFallsBack(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		result, want error
@@ -111,7 +112,7 @@ func TestWhenWriteThroughTakesTwoSteps(t *testing.T) {
 				return test.result
 			}}
 
-			_, err := counter(outbox.Config{WriteThrough: true}).Provide(outbox.OnEngine[int](engine)).Call(ctx, "k", []string{"a"})
+			_, err := counter(outbox.Config{}).Provide(outbox.OnEngine[int](engine)).Call(ctx, "k", []string{"a"})
 			assert.ErrorIs(t, err, test.want)
 			assert.Equal(t, failure.IsPermanent(err), false)
 			assert.Equal(t, strings.Join(engine.calls, " "), test.calls)
@@ -119,49 +120,45 @@ func TestWhenWriteThroughTakesTwoSteps(t *testing.T) {
 	}
 }
 
-func TestWriteThroughKeepsTheRowsThatAreWaiting(t *testing.T) {
+func TestOneWriteKeepsTheRowsThatAreWaiting(t *testing.T) {
 	t.Parallel()
 	engine := newStoringEngine()
 	engine.records["k"] = durable.StoredRecord{Fence: 1, Behind: true, Body: []byte(`{"outbox":[{"id":"a","row":1}],"version":1,"state":1}`)}
-	call := counter(outbox.Config{WriteThrough: true}).Provide(outbox.OnEngine[int](engine)).Call
+	call := counter(outbox.Config{}).Provide(outbox.OnEngine[int](engine)).Call
 
 	assert.Must(t, assert.Err(call(t.Context(), "k", []string{"b"})))
 	assert.Equal(t, fmt.Sprintf("%s", engine.rows["k"]), "[{a 1} {b 2}]")
 }
 
-func TestWriteThroughRejectsWhatTwoStepsReject(t *testing.T) {
+func TestOneWriteRejectsWhatTwoStepsReject(t *testing.T) {
 	t.Parallel()
-	for _, through := range []bool{false, true} {
-		engine := &hintedEngine{}
-		call := counter(outbox.Config{WriteThrough: through, MaxRows: 1, Window: 1}).Provide(outbox.OnEngine[int](engine)).Call
+	engine := &hintedEngine{}
+	for _, on := range []durable.Engine{engine, outboxtest.InTwoWrites(engine)} {
+		call := counter(outbox.Config{MaxRows: 1, Window: 1}).Provide(outbox.OnEngine[int](on)).Call
 
 		assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{"a", "b"})), backends.ErrTooLarge)
 		assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{"\xff"})), backends.ErrInvalid)
 		assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{"too long"})), backends.ErrInvalid)
-		assert.Equal(t, len(engine.calls), 0)
 	}
+	assert.Equal(t, len(engine.calls), 0)
 }
-
-type wrappedEngine struct{ durable.Engine }
-
-func (w wrappedEngine) Unwrap() any { return w.Engine }
 
 func TestAWindowOnAWrappedEngineChecksIDs(t *testing.T) {
 	t.Parallel()
 	engine := &hintedEngine{}
-	call := counter(outbox.Config{Window: 1}).Provide(outbox.OnEngine[int](wrappedEngine{engine})).Call
+	call := counter(outbox.Config{Window: 1}).Provide(outbox.OnEngine[int](outboxtest.InTwoWrites(engine))).Call
 
 	assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{"too long"})), backends.ErrInvalid)
 	assert.Equal(t, len(engine.calls), 0)
 	assert.NoError(t, assert.Err(call(t.Context(), "k", []string{"a"})))
 }
 
-func TestWriteThroughRejectsValuesThatCannotBeEncoded(t *testing.T) {
+func TestOneWriteRejectsValuesThatCannotBeEncoded(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ id, state, row string }{{id: "\xff"}, {id: "a", state: "\xff"}, {id: "a", row: "\xff"}} {
 		row := Receipt{Payment: Payment{ID: test.row}}
 		step := func(string, Payment) (string, Receipt, error) { return test.state, row, nil }
-		write := outbox.New(Payment.Ident, step, outbox.Config{WriteThrough: true})
+		write := outbox.New(Payment.Ident, step, outbox.Config{})
 		store := outbox.OnEngine[Receipt](&hintedEngine{through: noFault})
 
 		_, err := write.Provide(store).Call(t.Context(), "k", []Payment{{ID: test.id}})
@@ -169,10 +166,10 @@ func TestWriteThroughRejectsValuesThatCannotBeEncoded(t *testing.T) {
 	}
 }
 
-func TestWriteThroughReturnsTheStoredRecord(t *testing.T) {
+func TestOneWriteReturnsTheStoredRecord(t *testing.T) {
 	t.Parallel()
 	engine := &hintedEngine{through: noFault}
-	store, commit := outbox.OnEngine[int](engine), counter(outbox.Config{WriteThrough: true}).Fold
+	store, commit := outbox.OnEngine[int](engine), counter(outbox.Config{}).Fold
 
 	var record outbox.Record[int, int]
 	for _, id := range []string{"a", "b"} {
@@ -200,7 +197,7 @@ func TestEveryDuplicateIsConfirmed(t *testing.T) {
 		{`{"outbox":[{"id":"a","row":1}],"version":1,"state":1}`, row, errDown},
 		{`{"version":1,"state":1,"window":{"ids":["a"],"outputs":[1]}}`, nil, errDown},
 	} {
-		engine := &hintedEngine{record: durable.StoredRecord{Fence: 1, Body: []byte(test.body)}, rows: test.rows, confirmErr: errDown}
+		engine := &hintedEngine{record: durable.StoredRecord{Fence: 1, Body: []byte(test.body)}, rows: test.rows, through: noFault, confirmErr: errDown}
 		config := outbox.Config{Window: strings.Count(test.body, "window")}
 		_, err := counter(config).Provide(outbox.OnEngine[int](engine)).Call(t.Context(), "k", []string{"a"})
 		assert.ErrorIs(t, err, test.want)

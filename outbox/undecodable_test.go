@@ -14,7 +14,7 @@ import (
 func TestUndecodableRecordsAreLoggedOnceAMinute(t *testing.T) {
 	const newer = `{"version":1,"state":{"secret":1}}`
 
-	for _, config := range []outbox.Config{{}, {Window: 10}, {WriteThrough: true}} {
+	for _, config := range []outbox.Config{{}, {Window: 10}} {
 		withLog(t, func(t *testing.T, log *logLines) {
 			table := outbox.InMemory[Receipt]()
 			l := newLedger(t, table, config)

@@ -67,7 +67,7 @@ func TestASixthRequestThatMeetsADuplicateIsNotLogged(t *testing.T) {
 
 func TestAConflictWithAnIDOutsideTheWindowIsNotLogged(t *testing.T) {
 	withLog(t, func(t *testing.T, log *logLines) {
-		l, tx := newTxLedger(t, outbox.Config{WriteThrough: true, Window: 1})
+		l, tx := newTxLedger(t, outbox.Config{Window: 1})
 		tx.existsErr = backends.ErrConflict
 
 		for _, payment := range append(payments(1, 4), payments(0, 4)...) {

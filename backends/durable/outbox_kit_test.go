@@ -33,14 +33,14 @@ func (m oneStepMaps) CommitWithRows(
 	})
 }
 
-func TestOutboxKitWithWriteThrough(t *testing.T) {
+func TestOutboxKitInOneWrite(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("runs the whole kit")
 	}
 
 	open := func(*testing.T) *outbox.Store[string] { return outbox.OnEngine[string](oneStepMaps{maps: newMaps()}) }
-	kit := sim.ForOutbox(open, outbox.Config{WriteThrough: true}, func(id string) string { return id })
+	kit := sim.ForOutbox(open, outbox.Config{}, func(id string) string { return id })
 	kit.VirtualTime, kit.Histories = true, 100
 	kit.Test(t)
 

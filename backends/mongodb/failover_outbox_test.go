@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/mongodb/mongotest"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
@@ -21,7 +22,7 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Two clients, one of them with WriteThrough, share the keys of an outbox while primaries die and freeze.
+// Two clients, one of which takes two writes, share the keys of an outbox while primaries die and freeze.
 func TestFailoverOfAnOutbox(t *testing.T) {
 	c := startCluster(t, mongotest.Config{Members: 3})
 	l := startOutboxLoad(t, c)
@@ -59,7 +60,10 @@ func startOutboxLoad(t *testing.T, c *mongotest.Cluster) *outboxLoad {
 	const keys = 3
 
 	first := newDB(t, c, unsafeClient())
-	clients := map[string]*handle{"one step": first, "two steps": first.another(t, c)}
+	engines := map[string]durable.Engine{
+		"one write":  first.Kind("accounts"),
+		"two writes": outboxtest.InTwoWrites(first.another(t, c).Kind("accounts")),
+	}
 
 	var paying, sweeping sync.WaitGroup
 	ctx, cancel := context.WithCancel(t.Context())
@@ -70,9 +74,9 @@ func startOutboxLoad(t *testing.T, c *mongotest.Cluster) *outboxLoad {
 	t.Cleanup(sweeping.Wait)
 	t.Cleanup(l.stop)
 
-	for name, client := range clients {
-		store := outbox.OnEngine[outboxtest.Receipt](client.Kind("accounts"))
-		write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{WriteThrough: client == first})
+	for name, engine := range engines {
+		store := outbox.OnEngine[outboxtest.Receipt](engine)
+		write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{})
 		sweeping.Go(func() { outbox.NewSweeper(write, store).Run(t.Context()) })
 		l.store = store
 

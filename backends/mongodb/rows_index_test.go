@@ -111,8 +111,9 @@ func TestRowsIndexServesOnlyPages(t *testing.T) {
 	assert.Must(t, err)
 
 	store := outbox.OnEngine[outboxtest.Receipt](h.Kind("test"))
-	assert.Value(outboxtest.Pay(t.Context(), store, outbox.Config{}, "k", "a"))
-	assert.Value(outboxtest.Pay(t.Context(), store, outbox.Config{WriteThrough: true}, "k", "b"))
+	inTwoWrites := outbox.OnEngine[outboxtest.Receipt](outboxtest.InTwoWrites(h.Kind("test")))
+	assert.Value(outboxtest.Pay(t.Context(), inTwoWrites, outbox.Config{}, "k", "a"))
+	assert.Value(outboxtest.Pay(t.Context(), store, outbox.Config{}, "k", "b"))
 	assert.Value(store.Rows(t.Context(), "k"))
 
 	stats := command(t, h.database, `{"aggregate": "goferry", "cursor": {}, "pipeline": [{"$indexStats": {}}, {"$match": {"name": "rows"}}]}`)

@@ -23,7 +23,7 @@ func writesThrough(t *testing.T, h *handle) {
 
 	for _, id := range []string{"a", "b"} {
 		before := commits()
-		_, err := outboxtest.Pay(t.Context(), outbox.OnEngine[outboxtest.Receipt](engine), outbox.Config{WriteThrough: true}, "k", id)
+		_, err := outboxtest.Pay(t.Context(), outbox.OnEngine[outboxtest.Receipt](engine), outbox.Config{}, "k", id)
 		assert.Must(t, err)
 		assert.Equal(t, commits()-before, 1)
 	}
@@ -39,7 +39,7 @@ func writesThrough(t *testing.T, h *handle) {
 	outboxtest.AllOrNothing(t, engine, durable.StoredRow{ID: "large", Body: make([]byte, 15<<20)})
 }
 
-func TestWriteThroughKit(t *testing.T) {
+func TestOneWriteKit(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("makes thousands of requests")
@@ -53,15 +53,11 @@ func TestWriteThroughKit(t *testing.T) {
 }
 
 func BenchmarkOutbox(b *testing.B) {
-	for _, through := range []bool{false, true} {
-		b.Run(fmt.Sprint("WriteThrough=", through), func(b *testing.B) {
-			store := outbox.OnEngine[outboxtest.Receipt](newDB(b, replicaSet).Kind("test"))
-			write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{WriteThrough: through}).Provide(store)
+	store := outbox.OnEngine[outboxtest.Receipt](newDB(b, replicaSet).Kind("test"))
+	write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{}).Provide(store)
 
-			for n := 0; b.Loop(); n++ {
-				_, err := write.Call(b.Context(), "k", []outboxtest.Payment{{ID: fmt.Sprint(n)}})
-				assert.Must(b, err)
-			}
-		})
+	for n := 0; b.Loop(); n++ {
+		_, err := write.Call(b.Context(), "k", []outboxtest.Payment{{ID: fmt.Sprint(n)}})
+		assert.Must(b, err)
 	}
 }

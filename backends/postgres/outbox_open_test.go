@@ -92,7 +92,7 @@ func TestOpenOutboxChangesNoOtherPipelineOfItsTable(t *testing.T) {
 	}{
 		"the same pipeline":   {opened, 3},
 		"SharedKeys alone":    {paymentsWith(sharedKeys), 2},
-		"negative CacheBytes": {paymentsWith(outbox.Config{WriteThrough: true, CacheBytes: -1}), 2},
+		"negative CacheBytes": {paymentsWith(outbox.Config{CacheBytes: -1}), 2},
 		"with a cache":        {paymentsWith(sharedAndCached), 1},
 	}
 

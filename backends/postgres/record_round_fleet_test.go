@@ -180,7 +180,7 @@ func TestACallerThatGivesUpFailsNoOtherOfItsRound(t *testing.T) {
 					time.AfterFunc(rand.N(5*time.Millisecond), cancel)
 				}
 
-				_, err := outboxtest.Pay(ctx, newReceipts(db), outbox.Config{SharedKeys: true, Retry: schedule.Recurs(0)}, key, fmt.Sprint(id))
+				_, err := outboxtest.Pay(ctx, newReceipts(db), outbox.Config{Retry: schedule.Recurs(0)}, key, fmt.Sprint(id))
 				cancel()
 				if patient {
 					assert.NoError(t, err)

@@ -17,10 +17,10 @@ import (
 	"github.com/goferry/goferry/sim"
 )
 
-var sharedKeys = outbox.Config{SharedKeys: true}
+var sharedKeys = outbox.Config{}
 
 // sharedAndCached is what [outbox.Open] implies. The kits need it, because they drive a pipeline.
-var sharedAndCached = outbox.Config{SharedKeys: true, CacheBytes: 16 << 20}
+var sharedAndCached = outbox.Config{CacheBytes: 16 << 20}
 
 func writeSharedReceipts(db *postgres.DB) error {
 	store := newReceipts(db)
@@ -46,9 +46,9 @@ func TestRoundTripsOfSharedKeys(t *testing.T) {
 		want   string
 	}{
 		{sharedKeys, 3, "[2 2 2 2]"}, // The last is the ROLLBACK.
-		{outbox.Config{SharedKeys: true, Window: 5}, 3, "[2 2 2 2]"},
-		{outbox.Config{SharedKeys: true, CacheBytes: 1 << 20}, 3, "[2 2 2 3]"}, // The connection prepares each cached write once.
-		{sharedKeys, 2, "[3 3 3 1]"},                                           // Without a round, the connection prepares each write once.
+		{outbox.Config{Window: 5}, 3, "[2 2 2 2]"},
+		{outbox.Config{CacheBytes: 1 << 20}, 3, "[2 2 2 3]"}, // The connection prepares each cached write once.
+		{sharedKeys, 2, "[3 3 3 1]"},                         // Without a round, the connection prepares each write once.
 		{writeThrough, 3, "[3 3 3 1]"},
 	}
 	for _, test := range tests {

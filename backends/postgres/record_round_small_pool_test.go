@@ -15,7 +15,7 @@ func TestASmallPoolWarnsOnceAndHasNoCache(t *testing.T) {
 		cached   = 1 // The round trips of a batch.
 		uncached = 2
 	)
-	sharedAndCached := tripsWithConfig(outbox.Config{SharedKeys: true, CacheBytes: 1 << 20})
+	sharedAndCached := tripsWithConfig(outbox.Config{CacheBytes: 1 << 20})
 
 	tests := []struct {
 		name         string

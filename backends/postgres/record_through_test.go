@@ -24,7 +24,7 @@ type (
 	receiptTable = outbox.Table[outboxtest.Receipt]
 )
 
-var writeThrough = outbox.Config{WriteThrough: true}
+var writeThrough = outbox.Config{}
 
 func newReceipts(db *postgres.DB) *receiptStore {
 	return outbox.OnEngine[outboxtest.Receipt](db.Kind("test"))
@@ -281,7 +281,7 @@ func TestDuplicateOfWriteThroughWaitsForTheStandby(t *testing.T) {
 		assert.ErrorIs(t, <-done, context.Canceled)
 		storetest.Until(t, "the end of its transaction", func() bool { return !hasSession("backend_xid IS NOT NULL") })
 	}
-	withWindow := outbox.Config{WriteThrough: true, Window: 1}
+	withWindow := outbox.Config{Window: 1}
 	wantWait(first, withWindow, "k")
 	wantWait(first, withWindow, "k")
 	wantWait(second, outbox.Config{}, "k")

@@ -22,7 +22,7 @@ func writeTableFixture(s moveScene) {
 	table := stores.direct
 	s.add(stores.inTwoWrites, outbox.Config{}, "settled", "a", "b")
 	s.add(table, writeThrough, "through", "a", "b")
-	s.add(table, outbox.Config{WriteThrough: true, Window: 2}, "window", "a", "b")
+	s.add(table, outbox.Config{Window: 2}, "window", "a", "b")
 	s.add(table, writeThrough, "waiting", "a")
 	s.add(moveRefusing{stores.inTwoWrites}, outbox.Config{}, "waiting", "b")
 }

@@ -30,7 +30,7 @@ var doorDesigns = map[string]doorDesign{
 	"fold":   doorByFold,
 	"logs":   doorByLog,
 	"outbox": doorByOutbox(outbox.Config{}, func(db *postgres.DB, kind string) durable.Engine { return db.Kind(kind) }),
-	"table":  doorByOutbox(outbox.Config{SharedKeys: true, CacheBytes: 1 << 20}, tableOfNumbers),
+	"table":  doorByOutbox(outbox.Config{CacheBytes: 1 << 20}, tableOfNumbers),
 }
 
 var throughAFailover = schedule.Spaced(20 * time.Millisecond).And(schedule.Recurs(100))

@@ -51,10 +51,10 @@ const (
 // judgingConfigs has a config for each way in which an input reaches the table that judges its row.
 var judgingConfigs = map[string]outbox.Config{
 	"defaults":      {},
-	"write-through": {WriteThrough: true},
-	"cache":         {WriteThrough: true, CacheBytes: 1 << 20},
-	"shared keys":   {SharedKeys: true},
-	"window":        {WriteThrough: true, Window: 100},
+	"write-through": {},
+	"cache":         {CacheBytes: 1 << 20},
+	"shared keys":   {},
+	"window":        {Window: 100},
 }
 
 // stockTable is one process with the table movement, under the kind "stock".

@@ -28,7 +28,7 @@ import (
 )
 
 // valuePaths are the ways of a row into its table. In the two steps, it passes through JSON.
-var valuePaths = map[string]outbox.Config{"two steps": {}, "write-through": {WriteThrough: true}, "shared keys": {SharedKeys: true}}
+var valuePaths = map[string]outbox.Config{"two steps": {}, "write-through": {}, "shared keys": {}}
 
 // valueStores has the stores of one table for the valuePaths.
 type valueStores[Row any] struct{ direct, inTwoWrites *outbox.Store[Row] }

@@ -33,7 +33,7 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"write views":   writeForever(viewKit, newViews),
 	"write rows":    writeForever(rowKit, newNameRows),
 	"write logs":    writeForever(logKit, newNameLogs),
-	"write through": childWriteThrough,
+	"write through": childOneWrite,
 	"write long":    childLongLog,
 	"open":          childOpen,
 	"die migrating": childDieMigrating,

@@ -50,11 +50,11 @@ func TestOrderAfterALostReply_WithinABatch(t *testing.T) {
 }
 
 // The rows of a batch stay in the record's body until the next commit replaces them, and no longer count.
-func TestAnOutboxCostsTwoWritesAndDoesNotGrow(t *testing.T) {
+func TestTwoWritesLetNoRecordGrow(t *testing.T) {
 	t.Parallel()
 	db := open(t, newFile(t), sqlite.Config{})
 	engine := db.Kind("test")
-	store := outbox.OnEngine[outboxtest.Receipt](engine)
+	store := outbox.OnEngine[outboxtest.Receipt](outboxtest.InTwoWrites(engine))
 
 	for n := range 20 {
 		before := db.Stats().Operations

@@ -1,6 +1,6 @@
 package sqlite_test
 
-// These tests are about the calls that package outbox makes with WriteThrough. They are here because they need an engine.
+// These tests are about the calls that package outbox makes for one write. They are here because they need an engine.
 
 import (
 	"context"
@@ -79,7 +79,7 @@ type pauseError struct{}
 func (pauseError) Error() string             { return "throttled" }
 func (pauseError) RetryAfter() time.Duration { return time.Millisecond }
 
-func TestCallsOfWriteThrough(t *testing.T) {
+func TestCallsOfOneWrite(t *testing.T) {
 	t.Parallel()
 	engine := open(t, newFile(t), sqlite.Config{}).Kind("test")
 
@@ -120,7 +120,7 @@ func TestCallsOfWriteThrough(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			config := outbox.Config{WriteThrough: true, Window: tt.window, Retry: schedule.Recurs(1)}
+			config := outbox.Config{Window: tt.window, Retry: schedule.Recurs(1)}
 
 			// The first batch creates the record.
 			for n, ids := range [][]string{{"a", "b"}, {"c", "d"}} {
@@ -141,14 +141,14 @@ func TestCallsOfWriteThrough(t *testing.T) {
 	}
 }
 
-func TestWriteThroughResumesOnceTheOutboxIsEmpty(t *testing.T) {
+func TestOneWriteResumesOnceTheOutboxIsEmpty(t *testing.T) {
 	t.Parallel()
 	seen := &spy{Engine: open(t, newFile(t), sqlite.Config{}).Kind("test")}
 	pay(t, outbox.OnEngine[outboxtest.Receipt](rejectingRow{seen.Engine}), "bad")
 
 	store := outbox.OnEngine[outboxtest.Receipt](&hintedSpy{spy: seen})
 	for _, id := range []string{"a", "b"} {
-		assert.Must(t, assert.Err(outboxtest.Pay(t.Context(), store, outbox.Config{WriteThrough: true}, "k", id)))
+		assert.Must(t, assert.Err(outboxtest.Pay(t.Context(), store, outbox.Config{}, "k", id)))
 	}
 	assert.Equal(t, strings.Join(seen.calls, " "), "ReadWithRows Commit Settle ReadWithRows CommitWithRows")
 
@@ -157,49 +157,16 @@ func TestWriteThroughResumesOnceTheOutboxIsEmpty(t *testing.T) {
 	assert.Equal(t, len(rows), 3)
 }
 
-func TestWriteThroughKeepsTheBoundsOfABatch(t *testing.T) {
+func TestOneWriteKeepsTheBoundsOfABatch(t *testing.T) {
 	t.Parallel()
 	store := newReceipts(open(t, newFile(t), sqlite.Config{}))
 
 	for _, config := range []outbox.Config{{MaxRows: 1}, {MaxBytes: 100}} {
-		_, want := outboxtest.Pay(t.Context(), store, config, "k", "a", "b")
-		config.WriteThrough = true
+		_, want := outboxtest.Pay(t.Context(), struct{ receiptTable }{store}, config, "k", "a", "b")
 		_, got := outboxtest.Pay(t.Context(), store, config, "k", "a", "b")
 
 		if !failure.IsPermanent(got) || got.Error() != want.Error() {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}
-}
-
-// The two steps would have committed the batch, so it must not be rejected for good.
-func TestWriteThroughThatIsRejectedAsItsContextEnds(t *testing.T) {
-	t.Parallel()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	engine := &hintedSpy{&spy{Engine: open(t, newFile(t), sqlite.Config{}).Kind("test")}, func(func()) error {
-		cancel()
-		return &backends.Error{Class: backends.ErrRefused, Err: backends.ErrInvalid}
-	}}
-
-	_, err := outboxtest.Pay(ctx, outbox.OnEngine[outboxtest.Receipt](engine), outbox.Config{WriteThrough: true}, "k", "a")
-	assert.ErrorIs(t, err, context.Canceled)
-	assert.Equal(t, failure.IsPermanent(err), false)
-}
-
-func TestWriteThroughReturnsARecordThatKnowsItsBatch(t *testing.T) {
-	t.Parallel()
-	store := newReceipts(open(t, newFile(t), sqlite.Config{}))
-	write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{WriteThrough: true}).Fold
-
-	record, err := write.Read(store, t.Context(), "k")
-	assert.Must(t, err)
-	for _, id := range []string{"a", "b"} {
-		next, _, _ := write.Step(record, outboxtest.Payment{ID: id})
-		record, err = write.Write(store, t.Context(), "k", record, next)
-		assert.Must(t, err)
-	}
-
-	_, result, _ := write.Step(record, outboxtest.Payment{ID: "a"})
-	assert.Equal(t, result.Duplicate, true)
 }

@@ -20,7 +20,7 @@ func newReceipts(db *sqlite.DB) *outbox.Store[outboxtest.Receipt] {
 	return outbox.OnEngine[outboxtest.Receipt](db.Kind("test"))
 }
 
-func TestWriteThroughKit(t *testing.T) {
+func TestOneWriteKit(t *testing.T) {
 	t.Parallel()
 	slow(t)
 	kit := outboxtest.ThroughKit(func(t *testing.T) *outbox.Store[outboxtest.Receipt] {
@@ -34,15 +34,15 @@ func TestWriteThroughKit(t *testing.T) {
 	kit.Test(t)
 }
 
-func childWriteThrough(ctx context.Context, args []string) error {
+func childOneWrite(ctx context.Context, args []string) error {
 	db, err := sqlite.Open(ctx, args[0], sqlite.Config{})
 	if err != nil {
 		return err
 	}
-	return outboxtest.WriteThroughForever(db.Kind("test"))
+	return outboxtest.WriteForever(db.Kind("test"))
 }
 
-func TestWriteThroughSimulation(t *testing.T) {
+func TestOneWriteSimulation(t *testing.T) {
 	t.Parallel()
 	slow(t)
 	outboxtest.SimulateMixed(t, 20, open(t, newFile(t), sqlite.Config{}).Kind("test"))
@@ -73,13 +73,13 @@ func TestAllOrNothing_WithATriggerOnTheRows(t *testing.T) {
 	}
 }
 
-func TestWriteThroughCostsOneTransaction(t *testing.T) {
+func TestOneWriteCostsOneTransaction(t *testing.T) {
 	t.Parallel()
 	db := open(t, newFile(t), sqlite.Config{})
 
 	for _, id := range []string{"a", "b"} {
 		before := db.Stats()
-		outcomes, err := outboxtest.Pay(t.Context(), newReceipts(db), outbox.Config{WriteThrough: true}, "k", id)
+		outcomes, err := outboxtest.Pay(t.Context(), newReceipts(db), outbox.Config{}, "k", id)
 		assert.Must(t, err)
 		assert.Equal(t, outcomes[0].Status, projected.Projected)
 		assert.Equal(t, db.Stats().Transactions-before.Transactions, 1)

@@ -25,7 +25,7 @@ func Example_outboxByHand() {
 	sweepCtx, stopSweeper := context.WithCancel(ctx)
 	var sweeping sync.WaitGroup
 
-	write := outbox.New(Deposit.Ident, credit, outbox.Config{SharedKeys: true, CacheBytes: 16 << 20})
+	write := outbox.New(Deposit.Ident, credit, outbox.Config{CacheBytes: 16 << 20})
 
 	config := ferry.Config{Observer: ferry.LogObserver(slog.Default()), Values: ferry.NoValues}
 	lanes := ferry.PerKey(config, account, write.Provide(table).Call)

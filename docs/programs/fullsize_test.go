@@ -89,12 +89,12 @@ func TestAWindowAtFullSize(t *testing.T) {
 
 func TestOutboxByHandAtFullSize(t *testing.T) {
 	fullsize.WantSource(t, "byhand_test.go",
-		"outbox.New(Deposit.Ident, credit, outbox.Config{SharedKeys: true, CacheBytes: 16 << 20})",
+		"outbox.New(Deposit.Ident, credit, outbox.Config{CacheBytes: 16 << 20})",
 		"ferry.Config{Observer: ferry.LogObserver(slog.Default()), Values: ferry.NoValues}")
 
 	fullsize.AloneAndShared(t, func(_ *testing.T, run *fullsize.Run) {
 		table := outbox.InMemory[Total]()
-		write := fullsize.Remote(run, outbox.New(Deposit.Ident, credit, outbox.Config{SharedKeys: true, CacheBytes: 16 << 20}))
+		write := fullsize.Remote(run, outbox.New(Deposit.Ident, credit, outbox.Config{CacheBytes: 16 << 20}))
 		total := func(line fullsize.Line) Total { return Total{line.Balance} }
 
 		start := func() func(context.Context, Deposit) (outbox.Outcome[Total], error) {

@@ -120,7 +120,7 @@ func TestAgedRecordsAreListed(t *testing.T) {
 
 		db := sheetstore.New(queue)
 		defer db.Close(t.Context())
-		b.depositDuring(newLedger(db.Kind(kind), writeThrough).lanes(t, ferry.Config{}), func() {
+		b.depositDuring(newLedger(db.Kind(kind)).lanes(t, ferry.Config{}), func() {
 			keys, _, err := db.Kind(kind).List(t.Context(), durable.PendingKeys, "")
 			assert.Must(t, err)
 			assert.Equal(t, fmt.Sprint(keys), fmt.Sprintf("[k%d]", *agedRows/2))

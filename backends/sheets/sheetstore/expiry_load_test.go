@@ -62,7 +62,7 @@ func (b *agedBook) start(background bool) ledger {
 	})
 	assert.Must(b.t, queue.Initialize(b.t.Context()))
 	db := sheetstore.New(queue)
-	l := newLedger(layout.Engine(db), writeThrough)
+	l := newLedger(layout.Engine(db))
 
 	var running sync.WaitGroup
 	if background {

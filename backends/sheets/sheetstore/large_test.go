@@ -18,7 +18,7 @@ func TestRowsOfALargeTableAreListedAndRemoved(t *testing.T) {
 			}
 		}
 		e := b.engine(t)
-		l := newLedger(e, writeThrough)
+		l := newLedger(e)
 		l.mustProject(t, "ann", "1", "500", "kept")
 		l.mustProject(t, "bob", "1")
 		wantRows := func(n int) {

@@ -85,7 +85,7 @@ ann/b | ann | b | 2026-05-03 09:01:15 | -120 | 380 | {"ID":"b","Time":"2026-05-0
 func TestCellsOfADeposit(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {
 		layout, queue := setUpLayout[Row](t, b, "Time", "Cents", "Balance")
-		l := newLedger(layout.Engine(b.open(t)), writeThrough)
+		l := newLedger(layout.Engine(b.open(t)))
 		cellsAfter := func(id string) int {
 			l.mustProject(t, "a", id)
 			assert.Must(t, queue.SyncProjection(t.Context(), ledgerSheet))
@@ -201,15 +201,15 @@ func TestLayoutBesideAProcessWithoutIt(t *testing.T) {
 			assert.Must(t, plainQueue.SyncProjection(t.Context(), ledgerSheet))
 			assert.EqualSlices(t, b.visibleColumn("Balance"), want)
 		}
-		plain := newLedger(b.engine(t), writeThrough)
+		plain := newLedger(b.engine(t))
 		plain.mustProject(t, "a", "1")
 		assert.Must(t, plainQueue.SyncProjection(t.Context(), ledgerSheet))
 
 		layout, _ := setUpLayout[Row](t, b, "ID", "Time", "Balance")
 		db := b.open(t)
-		newLedger(layout.Engine(db), twoSteps).mustProject(t, "a", "1", "2")
+		newLedger(outboxtest.InTwoWrites(layout.Engine(db))).mustProject(t, "a", "1", "2")
 		b.ResetStats()
-		newLedger(layout.Engine(db), writeThrough).mustProject(t, "a", "3")
+		newLedger(layout.Engine(db)).mustProject(t, "a", "3")
 		assert.Equal(t, b.writes(), 4)
 
 		assert.Must(t, plainQueue.Initialize(t.Context()))
@@ -232,7 +232,7 @@ func TestLayoutBesideAProcessWithoutIt(t *testing.T) {
 func TestBackfillDoesNotRestoreARemovedRow(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {
 		other := b.engine(t)
-		newLedger(other, writeThrough).mustProject(t, "a", "1", "2")
+		newLedger(other).mustProject(t, "a", "1", "2")
 		layout, queue := setUpLayout[Row](t, b, "Balance")
 
 		const enqueueing = 3 // It follows the reads of the table and of the rows.
@@ -250,7 +250,7 @@ func TestColumnsOfALayoutAreRestoredAndNotReadBack(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {
 		const timeColumn = 5
 		layout, queue := setUpLayout[Row](t, b, "Time")
-		l := newLedger(layout.Engine(b.open(t)), writeThrough)
+		l := newLedger(layout.Engine(b.open(t)))
 		assert.Must(t, assert.Err(l.write.Provide(l.table).Call(t.Context(), "a", []Deposit{{"1", "a", 1, mayMorning}})))
 		assert.Must(t, queue.SyncProjection(t.Context(), ledgerSheet))
 

@@ -56,7 +56,7 @@ func submitSteadily(t *testing.T, b book, lanes *Wallets, n int, every time.Dura
 	slices.Sort(took)
 	t.Logf("%d deposits: median %v, slowest %v", n, took[n/2], took[n-1])
 
-	auditor := newLedger(b.engine(t), twoSteps)
+	auditor := newLedger(b.engine(t))
 	together(accounts, func(i int) {
 		assert.Equal(t, auditor.audit(t, fmt.Sprint(i)), (n-i+accounts-1)/accounts)
 	})

@@ -49,9 +49,9 @@ func conform[R any](t *testing.T, profile sheetstest.Profile, store func(durable
 	kit.Test(t)
 }
 
-var through = flag.Bool("through", false, "also run the conformance suite with WriteThrough")
+var through = flag.Bool("through", false, "also run the conformance suite of an outbox")
 
-func TestWriteThroughConformance(t *testing.T) {
+func TestOutboxConformance(t *testing.T) {
 	t.Parallel()
 	if !*through {
 		t.Skip("makes thousands of API calls, so make seeds runs it")
@@ -60,7 +60,7 @@ func TestWriteThroughConformance(t *testing.T) {
 	open := func(t *testing.T) *outbox.Store[outboxtest.Receipt] {
 		return outbox.OnEngine[outboxtest.Receipt](bookForKit(t, sheetstest.P2).engine(t))
 	}
-	kit := sim.ForOutbox(open, writeThrough, outboxtest.ReceiptOf)
+	kit := sim.ForOutbox(open, outbox.Config{}, outboxtest.ReceiptOf)
 	kit.VirtualTime, kit.Histories, kit.Seed = true, 5, *seed
 	kit.Test(t)
 }

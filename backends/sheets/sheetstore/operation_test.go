@@ -48,7 +48,7 @@ func TestOldRowsOfABusyAccountAreRemoved(t *testing.T) {
 		const old, recent, every = 600, 90, 2 * time.Second
 		layout, queue := setUpLayout[Row](t, b, "Balance")
 		engine := layout.Engine(b.open(t))
-		l := newLedger(engine, writeThrough)
+		l := newLedger(engine)
 		for ids := range slices.Chunk(numbered(old), old/2) {
 			l.mustProject(t, "a", ids...)
 		}

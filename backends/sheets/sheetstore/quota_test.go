@@ -36,7 +36,7 @@ func TestIdleSweeperLeavesTheQuota(t *testing.T) {
 		const minutes = 10
 		for _, e := range []durable.Engine{b.engine(t), &spy{Engine: b.engine(t)}} {
 			b.ResetStats()
-			l := newLedger(e, twoSteps)
+			l := newLedger(e)
 			_ = outbox.NewSweeper(l.write, l.table).Run(within(t, minutes*time.Minute))
 
 			if got := b.writes(); got < minutes/2 || got > minutes+1 {
@@ -66,7 +66,7 @@ func TestTimeoutNamesTheQuota(t *testing.T) {
 			t.Run(test.name+"/"+name, func(t *testing.T) {
 				withBook(t, func(t *testing.T, b book) {
 					b.quota = test.quota
-					l := newLedger(b.engine(t), writeThrough)
+					l := newLedger(b.engine(t))
 					l.audit(t, "a") // The first read of a process takes more requests.
 					time.Sleep(time.Minute)
 

@@ -22,7 +22,7 @@ func TestRelease7337d578(t *testing.T) {
 
 func resumeOutbox(t *testing.T, fixture string) {
 	if testing.Short() {
-		t.Skip("it restores six spreadsheets")
+		t.Skip("it restores three spreadsheets")
 	}
 
 	dump, err := os.ReadFile(fixture)

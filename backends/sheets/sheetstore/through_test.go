@@ -28,25 +28,25 @@ func TestRequestsOfABatch(t *testing.T) {
 		e := b.engine(t)
 		tests := []struct {
 			name    string
-			config  outbox.Config
+			ledger  ledger
 			key, id string
 			want    int
 		}{
-			{"a new key", writeThrough, "a", "1", 4},
-			{"a known key", writeThrough, "a", "2", 4},
-			{"a duplicate", writeThrough, "a", "1", 1},
-			{"two steps", twoSteps, "a", "3", 7},
-			{"after two steps", writeThrough, "a", "4", 4},
-			{"a window", outbox.Config{WriteThrough: true, Window: 5}, "b", "1", 4},
+			{"a new key", newLedger(e), "a", "1", 4},
+			{"a known key", newLedger(e), "a", "2", 4},
+			{"a duplicate", newLedger(e), "a", "1", 1},
+			{"two writes", newLedger(outboxtest.InTwoWrites(e)), "a", "3", 8}, // The wrapper also reads the rows separately.
+			{"after two writes", newLedger(e), "a", "4", 4},
+			{"a window", newLedgerWith(e, outbox.Config{Window: 5}), "b", "1", 4},
 		}
 		for _, test := range tests {
 			b.ResetStats()
-			newLedger(e, test.config).mustProject(t, test.key, test.id, test.id+"'")
+			test.ledger.mustProject(t, test.key, test.id, test.id+"'")
 			if got := b.writes(); got != test.want {
 				t.Errorf("%s: got %d writes, want %d", test.name, got, test.want)
 			}
 		}
-		assert.Equal(t, newLedger(e, twoSteps).audit(t, "a"), 8)
+		assert.Equal(t, newLedger(e).audit(t, "a"), 8)
 	})
 }
 
@@ -105,11 +105,11 @@ func TestTooManyRowsTakeTwoSteps(t *testing.T) {
 		t.Skip("writes 501 rows")
 	}
 	withBook(t, func(t *testing.T, b book) {
-		l := newLedger(b.engine(t), writeThrough)
+		l := newLedger(b.engine(t))
 		withoutTime := func(w Wallet, d Deposit) (Wallet, Row, error) { // With times, the rows would not fit the outbox's cell.
 			return deposit(w, Deposit{ID: d.ID, Cents: d.Cents})
 		}
-		l.write = outbox.New(func(d Deposit) string { return d.ID }, withoutTime, writeThrough)
+		l.write = outbox.New(func(d Deposit) string { return d.ID }, withoutTime, outbox.Config{})
 		l.mustProject(t, "a", numbered(501)...)
 		assert.Equal(t, l.audit(t, "a"), 501)
 		assert.Equal(t, b.transactions(t), 3) // The commit, and the rows in two parts.
@@ -118,7 +118,7 @@ func TestTooManyRowsTakeTwoSteps(t *testing.T) {
 
 func TestMissingRowsTableTakesTwoSteps(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {
-		l := newLedger(b.open(t).Kind("half"), outbox.Config{WriteThrough: true, Window: 5})
+		l := newLedgerWith(b.open(t).Kind("half"), outbox.Config{Window: 5})
 		outcomes, err := l.call(t.Context(), "a", "1")
 		assert.Must(t, err)
 		assert.Equal(t, outcomes[0].Status, projected.Committed)
@@ -144,9 +144,9 @@ func forEachFault(t *testing.T, test func(t *testing.T, b book, nth int, fault s
 	}
 }
 
-func TestWriteThroughSurvivesALostReply(t *testing.T) {
+func TestOneWriteSurvivesALostReply(t *testing.T) {
 	forEachFault(t, func(t *testing.T, b book, nth int, fault sheetstest.Kind) {
-		l := newLedger(b.engine(t), writeThrough)
+		l := newLedger(b.engine(t))
 		b.Inject(sheetstest.OpBatchUpdate, nth, sheetstest.Fault{Kind: fault})
 
 		l.mustProject(t, "a", "1", "2")
@@ -159,10 +159,10 @@ func TestCrashLeavesAllOrNothing(t *testing.T) {
 	forEachFault(t, func(t *testing.T, b book, nth int, fault sheetstest.Kind) {
 		// Nothing of the first process gets through after the fault.
 		b.failAfter(nth, fault, sheetstest.Forbidden)
-		_, answer := newLedger(b.engine(t), writeThrough).call(t.Context(), "a", "1", "2")
+		_, answer := newLedger(b.engine(t)).call(t.Context(), "a", "1", "2")
 		b.SetFaults(nil)
 
-		next := newLedger(b.engine(t), twoSteps)
+		next := newLedger(outboxtest.InTwoWrites(b.engine(t)))
 		if balance := next.audit(t, "a"); balance != 2 && (balance != 0 || answer == nil) {
 			t.Errorf("got a balance of %d after the answer %v", balance, answer)
 		}
@@ -177,17 +177,17 @@ func TestCrashLeavesAllOrNothing(t *testing.T) {
 	})
 }
 
-func TestWriteThroughKeepsWaitingRows(t *testing.T) {
+func TestOneWriteKeepsWaitingRows(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {
-		l := newLedger(b.engine(t), twoSteps)
+		l := newLedger(outboxtest.InTwoWrites(b.engine(t)))
 		assert.Must(t, assert.Err(l.write.Fold.Provide(l.table).Call(t.Context(), "a", []Deposit{{"waits", "a", 1, time.Now()}})))
 
-		newLedger(b.engine(t), writeThrough).mustProject(t, "a", "new")
+		newLedger(b.engine(t)).mustProject(t, "a", "new")
 		assert.Equal(t, l.audit(t, "a"), 2)
 	})
 }
 
-func TestProcessesWithAndWithoutWriteThroughShareAKey(t *testing.T) {
+func TestProcessesWithOneWriteAndWithTwoShareAKey(t *testing.T) {
 	if testing.Short() {
 		t.Skip("makes hundreds of API calls")
 	}
@@ -205,12 +205,17 @@ func TestProcessesWithAndWithoutWriteThroughShareAKey(t *testing.T) {
 			})
 
 			together(3, func(p int) {
-				l := newLedger(b.engine(t), outbox.Config{WriteThrough: p > 0, Retry: schedule.Recurs(50)})
+				engine := b.engine(t)
+				if p == 0 {
+					engine = outboxtest.InTwoWrites(engine)
+				}
+
+				l := newLedgerWith(engine, outbox.Config{Retry: schedule.Recurs(50)})
 				for _, shared := range numbered(3) {
 					assert.NoError(t, assert.Err(l.call(t.Context(), "hot", shared, fmt.Sprint(p, "/", shared))))
 				}
 			})
-			assert.Equal(t, newLedger(b.engine(t), twoSteps).audit(t, "hot"), 12)
+			assert.Equal(t, newLedger(b.engine(t)).audit(t, "hot"), 12)
 		})
 	}
 }
@@ -221,7 +226,7 @@ func TestThrottleDoesNotCauseTwoSteps(t *testing.T) {
 		b.failAfter(1, sheetstest.None, sheetstest.TooManyRequests)
 		time.AfterFunc(150*time.Second, func() { b.SetFaults(nil) })
 
-		newLedger(b.engine(t), writeThrough).mustProject(t, "a", "1")
+		newLedger(b.engine(t)).mustProject(t, "a", "1")
 		assert.Equal(t, b.transactions(t), 1)
 	})
 }
@@ -254,7 +259,7 @@ var _ durable.Wrapper = (*spy)(nil)
 func TestWrapperSeesEveryCall(t *testing.T) {
 	withBook(t, func(t *testing.T, b book) {
 		wrapper := &spy{Engine: b.engine(t)}
-		newLedger(wrapper, writeThrough).mustProject(t, "a", "1")
+		newLedger(wrapper).mustProject(t, "a", "1")
 		assert.Equal(t, strings.Join(wrapper.calls, " "), "Read FindRows Commit")
 	})
 }
@@ -264,7 +269,7 @@ func TestLongIDIsRejectedBeforeTheCommit(t *testing.T) {
 		e, long := b.engine(t), strings.Repeat("x", 1000)
 		outboxtest.LimitsIDs(t, e, long[:998], long)
 
-		_, err := newLedger(e, writeThrough).call(t.Context(), "a", long)
+		_, err := newLedger(e).call(t.Context(), "a", long)
 		assert.ErrorIs(t, err, backends.ErrInvalid)
 		equals(t, durable.StoredRecord{})(e.Read(t.Context(), "a"))
 	})
@@ -307,7 +312,7 @@ func TestLongIDInTheOutboxStaysADuplicate(t *testing.T) {
 		e, long := b.engine(t), strings.Repeat("x", 1000)
 		commit(t, e, "a", 0, fmt.Sprintf(`{"outbox":[{"id":%q,"row":{"ID":"","Balance":1}}],"version":1,"state":{"Balance":1}}`, long))
 
-		outcomes, err := newLedger(e, writeThrough).call(t.Context(), "a", long, "new")
+		outcomes, err := newLedger(e).call(t.Context(), "a", long, "new")
 		assert.Must(t, err)
 		assert.Equal(t, outcomes[0].Result.Duplicate, true)
 		assert.Equal(t, outcomes[0].Status, projected.Committed)

@@ -14,7 +14,7 @@ import (
 
 // loadingWith returns a function that books through the table of b, on the states that load returns.
 func (b *Bank) loadingWith(load func(context.Context, string) (Wallet, error)) func(context.Context, Posting) (int64, error) {
-	write := outbox.New(func(p Posting) string { return p.ID }, book, configs["shared"])
+	write := outbox.New(func(p Posting) string { return p.ID }, book, outbox.Config{})
 	call := outbox.StartFrom(write, load).Provide(b.table).Call
 
 	return func(ctx context.Context, p Posting) (int64, error) {

@@ -32,11 +32,10 @@ var (
 	reset        = blockUnder("### Resetting a test database")
 )
 
-// configs are for pipelines that are wired by hand. A bank adds what outbox.Open implies, and so can do without any of them.
+// configs are for banks, and for pipelines that are wired by hand.
 var configs = map[string]outbox.Config{
-	"shared":  {SharedKeys: true, CacheBytes: -1},
-	"through": {WriteThrough: true},
-	"cached":  {WriteThrough: true, CacheBytes: 1 << 20},
+	"uncached": {CacheBytes: -1},
+	"cached":   {CacheBytes: 1 << 20},
 }
 
 var (

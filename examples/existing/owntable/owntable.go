@@ -49,7 +49,7 @@ var (
 
 // writeConfig takes effect only on a table that [outbox.Atomic] has wrapped. MaxRequest is a ferry's default
 // MaxBatch, so that the largest batches use the sixth method too.
-var writeConfig = outbox.Config{WriteThrough: true, CacheBytes: 16 << 20, MaxRequest: 256}
+var writeConfig = outbox.Config{CacheBytes: 16 << 20, MaxRequest: 256}
 
 // Write is the pipeline.
 var Write = outbox.New(func(p Posting) string { return p.ID }, post, writeConfig)

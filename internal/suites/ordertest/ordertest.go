@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/store/bundled"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -25,16 +27,25 @@ var anImport = profile{name: "an import", lanes: submitInOrder, imports: true, n
 func Outboxes(t *testing.T, engine durable.Engine) {
 	t.Helper()
 
-	for name, config := range map[string]outbox.Config{
-		"two writes":   {},
-		"one write":    {WriteThrough: true},
-		"cache":        {SharedKeys: true, CacheBytes: 1 << 20},
-		"small window": {Window: 1},
-	} {
-		target := outboxOn(name, outbox.OnEngine[Line](engine), config)
+	store := outbox.OnEngine[Line](engine)
+	type way struct {
+		store  *outbox.Store[Line]
+		config outbox.Config
+	}
+	ways := map[string]way{
+		"defaults":     {store, outbox.Config{}},
+		"cache":        {store, outbox.Config{CacheBytes: 1 << 20}},
+		"small window": {store, outbox.Config{Window: 1}},
+	}
+	if _, inOneWrite := engine.(bundled.RowCommitter[durable.StoredRow]); inOneWrite {
+		ways["two writes"] = way{outbox.OnEngine[Line](outboxtest.InTwoWrites(engine)), outbox.Config{}}
+	}
+
+	for name, way := range ways {
+		target := outboxOn(name, way.store, way.config)
 		requireSerial(t, search(target, lostReply, rules{lock, full}))
 
-		if config.Window == 0 { // A small one forgets the lines of an earlier batch.
+		if way.config.Window == 0 { // A small one forgets the lines of an earlier batch.
 			imports := anImport
 			imports.samples, imports.rivalInputs = 12, 1
 			requireSerial(t, search(target, imports, rules{lock, full}))

@@ -83,18 +83,19 @@ func (table) PendingKeys(context.Context) iter.Seq2[string, error] {
 	panic("the histories sweep with Resume")
 }
 
-func onTable(name string, config outbox.Config) target {
+func onTable(name string, config outbox.Config, requests func(table) outbox.Table[Line]) target {
 	return target{name: name, prepare: func(r rules, retries int) func(*world) system {
 		write := newOutbox(r, config, retries)
-		return func(w *world) system { return newTableSystem(write, w) }
+		return func(w *world) system { return newTableSystem(write, requests, w) }
 	}}
 }
 
-func newTableSystem(write outboxPipeline, w *world) system {
+func fiveRequests(t table) outbox.Table[Line] { return t }
+func sixRequests(t table) outbox.Table[Line]  { return outbox.Atomic(t, t.commit) }
+
+func newTableSystem(write outboxPipeline, requests func(table) outbox.Table[Line], w *world) system {
 	d := &disk{rows: map[string]Line{}}
-	provide := func(t table) batchFunc {
-		return onKey("k", write.Provide(outbox.Atomic(t, t.commit)).Call, answerInResult)
-	}
+	provide := func(t table) batchFunc { return onKey("k", write.Provide(requests(t)).Call, answerInResult) }
 
 	return system{
 		caller: provide(table{w, d}),
@@ -104,23 +105,23 @@ func newTableSystem(write outboxPipeline, w *world) system {
 }
 
 var (
-	twoWrites = onTable("two writes", outbox.Config{})
-	oneWrite  = onTable("one write", outbox.Config{WriteThrough: true})
-	cached    = onTable("a cache", outbox.Config{WriteThrough: true, CacheBytes: 1 << 20})
-	window    = onTable("a window", outbox.Config{Window: 10})
+	twoWrites = onTable("two writes", outbox.Config{}, fiveRequests)
+	oneWrite  = onTable("one write", outbox.Config{}, sixRequests)
+	cached    = onTable("a cache", outbox.Config{CacheBytes: 1 << 20}, sixRequests)
+	window    = onTable("a window", outbox.Config{Window: 10}, fiveRequests)
 
 	// smallWindow holds only the last batch, so it suits only a caller without a rival.
-	smallWindow = onTable("a small window", outbox.Config{Window: 1, WriteThrough: true})
+	smallWindow = onTable("a small window", outbox.Config{Window: 1}, sixRequests)
 
 	// largeBatches sends a batch of more than one row through the outbox, although the table could commit it at once.
-	largeBatches = onTable("batches above MaxRequest", outbox.Config{WriteThrough: true, MaxRequest: 1})
+	largeBatches = onTable("batches above MaxRequest", outbox.Config{MaxRequest: 1}, sixRequests)
 
 	startFrom = target{name: "StartFrom", prepare: func(r rules, retries int) func(*world) system {
 		write := newOutbox(r, outbox.Config{}, retries)
 
 		return func(w *world) system {
 			load := func(context.Context, string) (int, error) { return w.history.before.state, nil }
-			s := newTableSystem(outbox.StartFrom(write, load), w)
+			s := newTableSystem(outbox.StartFrom(write, load), fiveRequests, w)
 			s.loadsState = true
 			return s
 		}

@@ -17,7 +17,7 @@ import (
 )
 
 // Cached is the configuration of a pipeline that skips reads.
-var Cached = outbox.Config{WriteThrough: true, CacheBytes: 16 << 20}
+var Cached = outbox.Config{CacheBytes: 16 << 20}
 
 // UnreadEngine is an engine on which [outbox.Config].CacheBytes has an effect.
 type UnreadEngine interface {
@@ -27,6 +27,9 @@ type UnreadEngine interface {
 
 // NoRounds makes the engine that embeds it an [UnreadEngine], if that has the commits. It gives no place in a round.
 type NoRounds struct{}
+
+// Traits claims rounds, without which a store has no cache.
+func (NoRounds) Traits() bundled.Traits { return bundled.Traits{HasRounds: true} }
 
 // JoinRound implements [bundled.RoundEngine].
 func (NoRounds) JoinRound(context.Context, string, []string, bool, time.Duration) bundled.Place[durable.StoredRow] {

@@ -54,6 +54,14 @@ func ReceiptOf(id string) Receipt {
 	return Receipt{Payment: Payment{ID: id, Cents: len(id)}, After: Account{Entries: 1, Cents: 2}}
 }
 
+// InTwoWrites returns a wrapper of engine, which hides the transaction of a record and its rows. An outbox on it commits
+// each batch first, and then projects it, as one on engine does after a refusal.
+func InTwoWrites(engine durable.Engine) durable.Engine { return transparent{engine} }
+
+type transparent struct{ durable.Engine }
+
+func (w transparent) Unwrap() any { return w.Engine }
+
 // Test runs the kit and the simulation, each with this many histories, and then [States], [ReusedStrings] and [Opened].
 // open returns an empty store, whose name it is given.
 func Test(t *testing.T, histories int, open func(name string) *outbox.Store[Receipt]) {
@@ -70,15 +78,26 @@ func Test(t *testing.T, histories int, open func(name string) *outbox.Store[Rece
 	})
 
 	t.Run("simulation", func(t *testing.T) { Simulate(t, histories, open("outbox-simulation")) })
+	testFeatures(t, open)
+}
+
+func testFeatures(t *testing.T, open func(name string) *outbox.Store[Receipt]) {
 	t.Run("states", func(t *testing.T) { States(t, open("outbox-states")) })
 	t.Run("reused strings", func(t *testing.T) { ReusedStrings(t, open("outbox-reused")) })
 	t.Run("opened", func(t *testing.T) { Opened(t, open("outbox-opened")) })
 }
 
-// OnEngines is [Test] on the engines that kind returns.
+// OnEngines is [Test] in two writes, on the engines that kind returns. It repeats the last three parts in one write, and
+// leaves the kit and the simulation of that to [ThroughKit] and [SimulateMixed].
 func OnEngines[E durable.Engine](t *testing.T, histories int, kind func(name string) E) {
 	t.Helper()
-	Test(t, histories, func(name string) *outbox.Store[Receipt] { return outbox.OnEngine[Receipt](kind(name)) })
+
+	t.Run("two writes", func(t *testing.T) {
+		Test(t, histories, func(name string) *outbox.Store[Receipt] { return outbox.OnEngine[Receipt](InTwoWrites(kind(name))) })
+	})
+	t.Run("one write", func(t *testing.T) {
+		testFeatures(t, func(name string) *outbox.Store[Receipt] { return outbox.OnEngine[Receipt](kind(name + "-through")) })
+	})
 }
 
 // RejectsID checks that an ID which engine cannot store is rejected before its entry is committed, where it would
@@ -86,6 +105,7 @@ func OnEngines[E durable.Engine](t *testing.T, histories int, kind func(name str
 func RejectsID(t *testing.T, engine durable.Engine, id string) {
 	t.Helper()
 	rejectsID(t, engine, outbox.Config{}, "k", id)
+	rejectsID(t, InTwoWrites(engine), outbox.Config{}, "w", id)
 }
 
 func rejectsID(t *testing.T, engine durable.Engine, config outbox.Config, key, id string) {
@@ -106,18 +126,19 @@ func rejectsID(t *testing.T, engine durable.Engine, config outbox.Config, key, i
 	assert.Equal(t, record.Pending(), false)
 }
 
-// LimitsIDs checks, with and without WriteThrough and a Window, that the ID fits gets its row, and that over is rejected as by
-// [RejectsID]. The keys have one byte.
+// LimitsIDs checks, in one write and in two, with and without a Window, that the ID fits gets its row, and that over is
+// rejected as by [RejectsID]. The keys have one byte.
 func LimitsIDs(t *testing.T, engine durable.Engine, fits, over string) {
 	t.Helper()
-	for i, config := range []outbox.Config{{}, {WriteThrough: true}, {Window: 1}, {Window: 1, WriteThrough: true}} {
-		key := fmt.Sprint(i)
-		config.MaxBytes = 4 << 20
-		rejectsID(t, engine, config, key, over)
+	for i, engine := range []durable.Engine{engine, InTwoWrites(engine)} {
+		for window := range 2 {
+			key, config := fmt.Sprint(2*i+window), outbox.Config{Window: window, MaxBytes: 4 << 20}
+			rejectsID(t, engine, config, key, over)
 
-		outcomes, err := countEntries(config).Provide(outbox.OnEngine[Receipt](engine)).Call(t.Context(), key, []Payment{{ID: fits}})
-		assert.Must(t, err)
-		assert.Equal(t, outcomes[0].Status, projected.Projected)
+			outcomes, err := countEntries(config).Provide(outbox.OnEngine[Receipt](engine)).Call(t.Context(), key, []Payment{{ID: fits}})
+			assert.Must(t, err)
+			assert.Equal(t, outcomes[0].Status, projected.Projected)
+		}
 	}
 }
 

@@ -58,7 +58,7 @@ func (r Refs) play(t *testing.T, h *refsHistory) {
 	}
 
 	cached := h.openProcess(Cached)
-	processes := []*refsProcess{cached, h.openProcess(outbox.Config{}), h.processByHand()}
+	processes := []*refsProcess{cached, h.openProcess(outbox.Config{}), h.processByHand(!r.NeverWaits)}
 
 	// A cache is used only while its process has the key to itself.
 	h.submit(cached, []link{{ID: "first", Refs: []string{"old", "second"}}}, false)
@@ -139,7 +139,7 @@ func (r Refs) manyRefs(t *testing.T) {
 	h.submit(opened, []link{many}, false)
 
 	many.ID = "many by hand"
-	h.submit(h.processByHand(), []link{many}, false)
+	h.submit(h.processByHand(false), []link{many}, false)
 
 	h.check()
 	assert.Equal(t, len(h.accepted), 5)
@@ -149,7 +149,7 @@ func (r Refs) manyRefs(t *testing.T) {
 func (r Refs) badRef(t *testing.T) {
 	h := newRefsHistory(t, r.Table, "bad", 0)
 
-	for i, process := range []*refsProcess{h.openProcess(Cached), h.processByHand()} {
+	for i, process := range []*refsProcess{h.openProcess(Cached), h.processByHand(false)} {
 		id := func(name string) string { return fmt.Sprint(name, i) }
 		h.submit(process, []link{{ID: id("first")}}, false)
 

@@ -46,11 +46,16 @@ func (h *refsHistory) openProcess(config outbox.Config) *refsProcess {
 	return p
 }
 
-// processByHand returns a process that takes two writes where the table allows that.
-func (h *refsHistory) processByHand() *refsProcess {
+// processByHand returns a process with lanes of its own.
+func (h *refsHistory) processByHand(inTwoWrites bool) *refsProcess {
 	p := &refsProcess{history: h, healthy: h.pipeline(outbox.Config{})}
 
-	lanes := ferry.PerKey(ferry.Config{}, h.keyOf, p.disturbed().Provide(h.table).Call)
+	table := h.table
+	if inTwoWrites {
+		table = struct{ outbox.Table[Receipt] }{table}
+	}
+
+	lanes := ferry.PerKey(ferry.Config{}, h.keyOf, p.disturbed().Provide(table).Call)
 	h.t.Cleanup(func() { assert.NoError(h.t, lanes.Close(context.Background())) })
 	p.submitAll, p.submitInOrder = lanes.SubmitAll, lanes.SubmitInOrder
 	return p

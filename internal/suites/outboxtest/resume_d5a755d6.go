@@ -35,7 +35,7 @@ var releasedKeys = []struct {
 // ResumeD5a755d6 checks what release 0.11 left in a table, and finishes its work in each way that a program can.
 // restore returns a new copy of the fixture, whose kind on an engine is "accounts".
 //
-// It also checks the fixtures of release 0.12, which has written the same keys with WriteThrough.
+// It also checks the fixtures of release 0.12, which has written the same keys in one write.
 func ResumeD5a755d6(t *testing.T, restore func(t *testing.T) outbox.Table[Receipt]) {
 	for name, resume := range ResumptionsD5a755d6() {
 		t.Run(name, func(t *testing.T) { resume(t, restore(t)) })
@@ -52,21 +52,17 @@ func ResumptionsD5a755d6() map[string]func(*testing.T, outbox.Table[Receipt]) {
 
 	tests := map[string]func(*testing.T, outbox.Table[Receipt]){}
 	for name, finish := range finishers {
-		for _, writeThrough := range []bool{false, true} {
-			tests[fmt.Sprintf("%s, WriteThrough %t", name, writeThrough)] = func(t *testing.T, table outbox.Table[Receipt]) {
-				resumeReleasedKeys(t, table, writeThrough, finish)
-			}
-		}
+		tests[name] = func(t *testing.T, table outbox.Table[Receipt]) { resumeReleasedKeys(t, table, finish) }
 	}
 	return tests
 }
 
-func resumeReleasedKeys(t *testing.T, table outbox.Table[Receipt], writeThrough bool, finish func(*releasedKey)) {
+func resumeReleasedKeys(t *testing.T, table outbox.Table[Receipt], finish func(*releasedKey)) {
 	assert.EqualSlices(t, sortedPendingKeys(t, table), []string{"inserted", "partial", "waiting", "window-waiting"})
 
 	for _, stored := range releasedKeys {
 		t.Log("key", stored.name)
-		config := outbox.Config{Window: stored.window, WriteThrough: writeThrough}
+		config := outbox.Config{Window: stored.window}
 		key := &releasedKey{t, table, stored.name, stored.window, outbox.New(Payment.Ident, Book, config), slices.Clone(releasedRows)}
 		key.want(stored.pending, stored.inserted)
 

@@ -17,7 +17,6 @@ func ReusedStrings(t *testing.T, store *outbox.Store[Receipt]) {
 		"default": {},
 		"window":  {Window: 5},
 		"cached":  Cached,
-		"shared":  {SharedKeys: true},
 	}
 
 	for key, config := range configs {

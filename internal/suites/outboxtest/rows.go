@@ -13,7 +13,7 @@ import (
 
 // RowsStore is an empty store for the suite of pages and expiry.
 type RowsStore struct {
-	// Store and Other have the same data, as two processes would.
+	// Store and Other have the same data, as two processes would. A batch on Other takes two writes.
 	Store, Other *outbox.Store[Receipt]
 	// Engine is nil for outbox.InMemory.
 	Engine durable.Engine
@@ -23,12 +23,8 @@ type RowsStore struct {
 
 // RowsOn returns the store of an empty engine. Its Other goes through a wrapper with Unwrap.
 func RowsOn(engine durable.Engine) RowsStore {
-	return RowsStore{Store: outbox.OnEngine[Receipt](engine), Other: outbox.OnEngine[Receipt](transparent{engine}), Engine: engine}
+	return RowsStore{Store: outbox.OnEngine[Receipt](engine), Other: outbox.OnEngine[Receipt](InTwoWrites(engine)), Engine: engine}
 }
-
-type transparent struct{ durable.Engine }
-
-func (w transparent) Unwrap() any { return w.Engine }
 
 // RowsTests returns the suite of pages and expiry, by name. Each test needs a store of its own, and can run in virtual time. The test
 // against the model has this many histories.
@@ -57,18 +53,15 @@ func RowsOnEngines[E durable.Engine](t *testing.T, histories int, kind func(name
 
 type entry = outbox.Entry[Receipt]
 
-var (
-	inTwoSteps = outbox.New(Payment.Ident, Book, outbox.Config{})
-	inOneStep  = outbox.New(Payment.Ident, Book, outbox.Config{WriteThrough: true})
-)
+var booking = outbox.New(Payment.Ident, Book, outbox.Config{})
 
 // book pays cents for each of ids, and returns the rows that are new. It writes through if cents is even.
 func (s RowsStore) book(t *testing.T, key string, cents int, ids ...string) (added []entry) {
 	t.Helper()
 
-	write := inTwoSteps
+	store := s.Other
 	if cents%2 == 0 {
-		write = inOneStep
+		store = s.Store
 	}
 
 	for batch := range slices.Chunk(ids, 200) {
@@ -77,7 +70,7 @@ func (s RowsStore) book(t *testing.T, key string, cents int, ids ...string) (add
 			payments[i] = Payment{ID: id, Cents: cents}
 		}
 
-		outcomes, err := write.Provide(s.Store).Call(t.Context(), key, payments)
+		outcomes, err := booking.Provide(store).Call(t.Context(), key, payments)
 		assert.Must(t, err)
 
 		for i, outcome := range outcomes {

@@ -110,7 +110,7 @@ func pagesAndExpiresBusyKey(t *testing.T, s RowsStore) {
 	writer.Go(func() {
 		for !stop.Load() {
 			id := fmt.Sprint("later ", len(later))
-			outcomes, err := inOneStep.Provide(s.Store).Call(t.Context(), "busy", []Payment{{ID: id}})
+			outcomes, err := booking.Provide(s.Store).Call(t.Context(), "busy", []Payment{{ID: id}})
 			if err != nil || outcomes[0].Err != nil {
 				t.Errorf("a caller got %v, %v", outcomes, err)
 				return
@@ -185,10 +185,10 @@ func sparesWaitingRows(t *testing.T, s RowsStore) {
 	s.book(t, "k", 5, "written")
 
 	// This commits without projecting.
-	fold := inTwoSteps.Fold
+	fold := booking.Fold
 	read := assert.Value(fold.Read(s.Store, ctx, "k"))
 	next, waiting, _ := fold.Step(read, Payment{ID: "waiting", Cents: 7})
-	assert.Value(fold.Write(s.Store, ctx, "k", read, next))
+	assert.Value(fold.Write(s.Other, ctx, "k", read, next))
 
 	_, before, err := s.Store.Get(ctx, "k")
 	assert.Must(t, err)

@@ -110,14 +110,14 @@ func dropsLeftCopies(t *testing.T, s RowsStore) {
 // sparesNewerRecords changes each record after an expiry has seen the key's row.
 func sparesNewerRecords(t *testing.T, s RowsStore) {
 	ctx := t.Context()
-	cached := outbox.New(Payment.Ident, Book, outbox.Config{WriteThrough: true, CacheBytes: 1 << 20}).Provide(s.Store)
-	fold := inTwoSteps.Fold
+	cached := outbox.New(Payment.Ident, Book, outbox.Config{CacheBytes: 1 << 20}).Provide(s.Store)
+	fold := booking.Fold
 
 	changes := map[string]func(){
 		"waiting": func() {
 			read := assert.Value(fold.Read(s.Store, ctx, "waiting"))
 			next, _, _ := fold.Step(read, Payment{ID: "c"})
-			assert.Value(fold.Write(s.Store, ctx, "waiting", read, next))
+			assert.Value(fold.Write(s.Other, ctx, "waiting", read, next))
 		},
 		"stale cache": func() {},
 	}

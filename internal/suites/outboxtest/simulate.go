@@ -24,9 +24,8 @@ const (
 
 // The bounds are small, so that histories reach them.
 var (
-	write        = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, MaxRequest: 2, Retry: schedule.Recurs(2)})
-	writeThrough = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, MaxRequest: 2, Retry: schedule.Recurs(2), WriteThrough: true})
-	writeCached  = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, Retry: schedule.Recurs(2), WriteThrough: true, CacheBytes: 1 << 20})
+	write       = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, MaxRequest: 2, Retry: schedule.Recurs(2)})
+	writeCached = outbox.New(Payment.Ident, Book, outbox.Config{MaxRows: 4, Retry: schedule.Recurs(2), CacheBytes: 1 << 20})
 )
 
 // history is one run of the simulation. Its processes are coroutines, so only one runs at a time, and the seed decides
@@ -34,7 +33,7 @@ var (
 type history struct {
 	ctx    context.Context
 	store  *outbox.Store[Receipt]
-	engine ThroughEngine // That of store, or nil if no process has WriteThrough.
+	engine ThroughEngine // That of store, or nil if every process has a wrapper of store.
 	key    string
 	random *rand.Rand
 
@@ -57,7 +56,7 @@ func Simulate(t *testing.T, histories int, store *outbox.Store[Receipt]) {
 	}
 }
 
-// SimulateMixed is [Simulate] on a [ThroughEngine], where two processes in three have WriteThrough. On an
+// SimulateMixed is [Simulate] on a [ThroughEngine], where two processes in three take one write. On an
 // [UnreadEngine], most of those also have a cache.
 func SimulateMixed(t *testing.T, histories int, engine durable.Engine) {
 	t.Helper()
@@ -128,7 +127,7 @@ func (h *history) runProcess(yield func(struct{}) bool) {
 	pipeline, withFaults := write, outbox.Table[Receipt](faulty)
 	if h.engine != nil && h.random.IntN(3) > 0 {
 		faulty.neverResends = true
-		pipeline, withFaults = writeThrough, outbox.OnEngine[Receipt](faultyEngine{h.engine, faulty})
+		withFaults = outbox.OnEngine[Receipt](faultyEngine{h.engine, faulty})
 
 		_, canGuess := h.engine.(UnreadEngine)
 		if canGuess && h.random.IntN(3) > 0 {
@@ -137,7 +136,7 @@ func (h *history) runProcess(yield func(struct{}) bool) {
 	}
 
 	for faulty.awaitTurn() {
-		// Without the wrapper, the pipeline projects in one transaction. Its requests then have no faults.
+		// Without the wrapper, the pipeline uses the transactions of the store. Its requests then have no faults.
 		table := withFaults
 		if h.random.IntN(8) == 0 {
 			table = h.store

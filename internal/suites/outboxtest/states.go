@@ -16,9 +16,7 @@ func States(t *testing.T, table outbox.Table[Receipt]) {
 	configs := map[string]outbox.Config{
 		"default": {},
 		"window":  {Window: 5},
-		"through": {WriteThrough: true},
 		"cached":  Cached,
-		"shared":  {SharedKeys: true},
 	}
 
 	for name, config := range configs {

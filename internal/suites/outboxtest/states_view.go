@@ -32,15 +32,17 @@ func (v StatesView) showsEachOutbox(t *testing.T) {
 	const want = `{"Entries":2,"Cents":12}`
 
 	store := outbox.OnEngine[Receipt](v.Kind("accounts"))
+	inTwoWrites := outbox.OnEngine[Receipt](InTwoWrites(v.Kind("accounts")))
 	payments := []Payment{{ID: "a", Cents: 5}, {ID: "b", Cents: 7}}
 
-	for key, config := range map[string]outbox.Config{"two steps": {}, "through": {WriteThrough: true}, "window": {Window: 5}} {
-		assert.Value(outbox.New(Payment.Ident, Book, config).Provide(store).Call(t.Context(), key, payments))
+	assert.Value(booking.Provide(store).Call(t.Context(), "one write", payments))
+	assert.Value(booking.Provide(inTwoWrites).Call(t.Context(), "two writes", payments))
+	assert.Value(booking.Fold.Provide(inTwoWrites).Call(t.Context(), "waiting", payments))
+	assert.Value(outbox.New(Payment.Ident, Book, outbox.Config{Window: 5}).Provide(store).Call(t.Context(), "window", payments))
+
+	for _, key := range []string{"one write", "two writes", "waiting", "window"} {
 		assert.Equal(t, v.state("accounts", key), want)
 	}
-
-	assert.Value(inTwoSteps.Fold.Provide(store).Call(t.Context(), "waiting", payments))
-	assert.Equal(t, v.state("accounts", "waiting"), want)
 
 	WriteFormat2(t, outbox.OnEngine[Receipt](v.Kind("imports")))
 	assert.Equal(t, v.Query("SELECT min(key) FROM goferry_states WHERE kind = 'imports'"), "opened") // "new" has no state.

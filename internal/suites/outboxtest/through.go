@@ -18,22 +18,22 @@ import (
 	"github.com/goferry/goferry/sim"
 )
 
-// ThroughEngine is an engine on which [outbox.Config].WriteThrough has an effect.
+// ThroughEngine is an engine on which a batch takes one write.
 type ThroughEngine interface {
 	durable.Engine
 	durable.RowFinder
 	bundled.RowCommitter[durable.StoredRow]
 }
 
-// ThroughKit returns the kit of a pipeline with WriteThrough.
+// ThroughKit returns the kit of a store on a [ThroughEngine].
 func ThroughKit(
 	open func(*testing.T) *outbox.Store[Receipt],
 ) *sim.Kit[outbox.Table[Receipt], error, string, string, string, outbox.Record[[]string, Receipt], outbox.Result[Receipt]] {
-	return sim.ForOutbox(open, outbox.Config{WriteThrough: true}, ReceiptOf)
+	return sim.ForOutbox(open, outbox.Config{}, ReceiptOf)
 }
 
-// WriteThroughForever is the work of a process that a [ThroughKit] kills.
-func WriteThroughForever(engine durable.Engine) error {
+// WriteForever is the work of a process that a [ThroughKit] kills.
+func WriteForever(engine durable.Engine) error {
 	store := outbox.OnEngine[Receipt](engine)
 	return ThroughKit(func(*testing.T) *outbox.Store[Receipt] { return store }).WriteForever(store)
 }
@@ -116,15 +116,15 @@ func allOrNothing(t *testing.T, engine ThroughEngine, key string, bad durable.St
 	WantStored(t, engine, key, fourth, "fourth", "z", "a", "y", "x", "b")
 }
 
-// FallsBack checks that a batch is committed although the row badID cannot be written, and that WriteThrough changes
-// no answer, for a new key and for one that exists. obstruct makes the database refuse that row until repair is called.
+// FallsBack checks that a batch is committed although the row badID cannot be written, and that it gets the answers of
+// two writes, for a new key and for one that exists. obstruct makes the database refuse that row until repair is called.
 func FallsBack(t *testing.T, engine durable.Engine, badID string, obstruct func() (repair func())) {
 	t.Helper()
-	store := outbox.OnEngine[Receipt](engine)
+	config := outbox.Config{Retry: schedule.Recurs(1)}
 
 	answers := map[bool][]string{}
-	for _, through := range []bool{false, true} {
-		config := outbox.Config{WriteThrough: through, Retry: schedule.Recurs(1)}
+	for through, engine := range map[bool]durable.Engine{false: InTwoWrites(engine), true: engine} {
+		store := outbox.OnEngine[Receipt](engine)
 		pay := func(key string, ids ...string) []outbox.Outcome[Receipt] {
 			t.Helper()
 			outcomes, err := Pay(t.Context(), store, config, fmt.Sprint(key, through), ids...)

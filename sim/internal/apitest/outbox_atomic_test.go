@@ -193,20 +193,13 @@ func TestCorrectAtomicTablesPass(t *testing.T) {
 		t.Skip("runs the whole kit several times")
 	}
 
-	t.Run("without WriteThrough", func(t *testing.T) {
+	t.Run("with the defaults", func(t *testing.T) {
 		if used := testSixRequests(t, "", outbox.Config{}); used < 10 {
 			t.Errorf("only %d parts of the test have used the sixth request", used)
 		}
 	})
 	t.Run("with small transactions", func(t *testing.T) {
-		testSixRequests(t, commitTakesOnly2, outbox.Config{WriteThrough: true})
-	})
-	t.Run("with SharedKeys", func(t *testing.T) {
-		// The option turns the cache off, so the table's counter will do.
-		used := testSixRequests(t, "", outbox.Config{SharedKeys: true, WriteThrough: true, CacheBytes: 1 << 20})
-		if want := testSixRequests(t, "", outbox.Config{WriteThrough: true}); used != want {
-			t.Errorf("%d parts of the test have used the sixth request, want %d", used, want)
-		}
+		testSixRequests(t, commitTakesOnly2, outbox.Config{})
 	})
 	t.Run("without Find", func(t *testing.T) { testSixRequests(t, cannotFind, outbox.Config{Window: 5, MaxRequest: 1}) })
 }
@@ -242,8 +235,7 @@ func TestMistakesInTheSixthRequestAreNamed(t *testing.T) {
 	} {
 		t.Run(mistake, func(t *testing.T) {
 			if os.Getenv(isFailing) != "" {
-				// Each Config is the one with which a pipeline would not make the faulty request.
-				testSixRequests(t, mistake, outbox.Config{WriteThrough: mistake == swapDropsFlag})
+				testSixRequests(t, mistake, outbox.Config{})
 				return
 			}
 
@@ -263,7 +255,7 @@ func TestAStepPassesOnAnAtomicTable(t *testing.T) {
 
 	for _, window := range []int{0, 2} {
 		table := newSixRequests("")
-		write := outbox.New(payment.id, step, outbox.Config{WriteThrough: true, CacheBytes: 1 << 20, Window: window})
+		write := outbox.New(payment.id, step, outbox.Config{CacheBytes: 1 << 20, Window: window})
 
 		kit := sim.ForOutboxStep(write, payments)
 		kit.Table, kit.Length = outbox.Atomic(table, table.commit), -1

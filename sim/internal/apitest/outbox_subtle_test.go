@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	withCache  = outbox.Config{WriteThrough: true, CacheBytes: 1 << 20}
+	withCache  = outbox.Config{CacheBytes: 1 << 20}
 	withWindow = outbox.Config{Window: 5}
 	uuidColumn = column{collate: lowerHex}
 	lowerHex   = replacing("A", "a", "B", "b", "C", "c", "D", "d", "E", "e", "F", "f")
@@ -138,8 +138,7 @@ func TestUnusualTablesPassTheChecksOfRequests(t *testing.T) {
 		"only UUIDs in lower case":          {key: uuidKey, rowKey: uuidColumn, swapRejects: notLower},
 		"a hash":                            {swapToken: hashToken, commitToken: hashToken},
 		"a hash with a cache":               {swapToken: hashToken, commitToken: hashToken, config: withCache},
-		"a counter":                         {swapToken: counterToken, commitToken: counterToken, config: outbox.Config{WriteThrough: true}},
-		"a counter without WriteThrough":    {swapToken: counterToken, commitToken: counterToken, config: outbox.Config{CacheBytes: 1 << 20}},
+		"a counter":                         {swapToken: counterToken, commitToken: counterToken},
 		"a counter in five requests":        {swapToken: counterToken, onlyFive: true, config: withCache},
 		"a counter that starts at the time": {swapToken: counterFromClock, commitToken: counterFromClock, config: withCache},
 	} {
@@ -159,37 +158,4 @@ func TestEqualRowsAreListedAsNotTried(t *testing.T) {
 		return
 	}
 	mustReport(t, t.Name(), "(requests|six_requests)/none", variable+"=yes", `a duplicate with another row +needs rows`)
-}
-
-func TestUncheckedTokensOfACacheAreListedAsNotTried(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("runs the kit in another process")
-	}
-
-	tests := map[string]struct {
-		table  design
-		listed bool
-	}{
-		"only CacheBytes":   {design{config: outbox.Config{CacheBytes: 1 << 20}}, true},
-		"no cache":          {design{}, false},
-		"with WriteThrough": {design{config: withCache}, false},
-		"with SharedKeys":   {design{config: outbox.Config{CacheBytes: 1 << 20, SharedKeys: true}}, false},
-		"five requests":     {design{config: outbox.Config{CacheBytes: 1 << 20}, onlyFive: true}, false},
-	}
-
-	const variable = "GOFERRY_SIM_UNCHECKED_TOKENS"
-	if name := os.Getenv(variable); name != "" {
-		tests[name].table.test(t)
-		return
-	}
-
-	for name, test := range tests {
-		said, err := elsewhere(t, t.Name(), "(requests|six_requests)/none", variable+"="+name)
-
-		listed := strings.Contains(said, "tokens that repeat under the cache of outbox.Open")
-		if err != nil || listed != test.listed {
-			t.Errorf("%s: got listed = %t and error %v, want listed = %t:\n%s", name, listed, err, test.listed, said)
-		}
-	}
 }

@@ -16,7 +16,7 @@ import (
 
 var _ bundled.RoundEngine[durable.StoredRow] = engine{}
 
-// engine is the world as a process with WriteThrough and a cache sees it. The fence of the record is its version.
+// engine is the world as a process with a cache sees it. The fence of the record is its version.
 type engine struct {
 	durable.Engine // The scenarios call no other method.
 	process        *process
@@ -59,6 +59,9 @@ func (e engine) CommitUnread(_ context.Context, _ string, fence backends.Fence, 
 	e.process.world.guessed = true
 	return fence + 1, e.write("guess "+string(body), fence, rows, func(w *world) { w.storeWithRows(body, rows) })
 }
+
+// Traits claims rounds, without which a store has no cache.
+func (engine) Traits() bundled.Traits { return bundled.Traits{HasRounds: true} }
 
 func (engine) JoinRound(context.Context, string, []string, bool, time.Duration) bundled.Place[durable.StoredRow] {
 	return nil

@@ -85,7 +85,7 @@ func (o ownTable) Find(ctx context.Context, key string, ids []string) (map[strin
 func TestCorrectTables(t *testing.T) {
 	t.Parallel()
 	tests := map[quirk]outbox.Config{
-		none:       {MaxRows: 2, WriteThrough: true},
+		none:       {MaxRows: 2},
 		neverFinds: {Window: 2},
 		findsOne:   {MaxRequest: 1},
 		needsID:    {},
