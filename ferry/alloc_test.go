@@ -120,11 +120,7 @@ func TestIdleKeysCostNothing_MemoryIsFreed(t *testing.T) {
 			done := make(chan struct{})
 			go func() {
 				defer close(done)
-				inputs := make([]int, keys)
-				for i := range inputs {
-					inputs[i] = i
-				}
-				f.SubmitAll(context.Background(), inputs)
+				f.SubmitAll(context.Background(), upTo(keys))
 			}()
 			synctest.Wait()
 			if got := f.Stats().Lanes; got != keys {

@@ -311,9 +311,7 @@ func TestExactLimits_WaitersAreRefusedAtClose(t *testing.T) {
 		p.submit("z0")
 		accepted := []*ticket{p.submit("a1"), p.submit("b1")}
 		refused := []*ticket{p.submit("a2"), p.submit("c1"), p.submit("c2"), p.submit("d1")}
-		closed := make(chan error, 1)
-		go func() { closed <- p.Close(context.Background()) }()
-		synctest.Wait()
+		wait, _ := p.closing()
 		for _, tk := range refused {
 			tk.wantNotSent(t, ferry.ErrClosed)
 		}
@@ -324,7 +322,7 @@ func TestExactLimits_WaitersAreRefusedAtClose(t *testing.T) {
 		for _, tk := range accepted {
 			tk.wantAnswer(t)
 		}
-		assert.NoError(t, <-closed)
+		assert.NoError(t, wait())
 	})
 }
 

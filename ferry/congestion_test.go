@@ -49,8 +49,7 @@ func TestTimeoutNamesWhatTheCallWaitsFor(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				lanes := ferry.PerKey(ferry.Config{MaxInFlight: test.slots}, func(key string) string { return key }, call)
-				defer lanes.Close(t.Context())
+				lanes := openPerKey(t, ferry.Config{MaxInFlight: test.slots}, func(key string) string { return key }, call)
 				go lanes.Submit(t.Context(), test.before)
 				synctest.Wait()
 

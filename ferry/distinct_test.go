@@ -70,13 +70,12 @@ func TestLookups_ABatchEndsAtTheFirstDistinctInputTooMany(t *testing.T) {
 func TestLookups_OnlyQueuedInputsEndTheLinger(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		store := &pickyStore{err: errTooLarge}
-		f := ferry.Lookup(ferry.Config{MaxBatch: 2, Linger: time.Minute, Values: ferry.NoValues}, store.getMany).CountDistinct()
+		f := openLookup(t, ferry.Config{MaxBatch: 2, Linger: time.Minute}, store.getMany).CountDistinct()
 		f.SubmitAll(t.Context(), []int{1, 1, poison})
 		began := time.Now()
 
 		f.SubmitAll(t.Context(), []int{3})
 
 		assert.Equal(t, time.Since(began), time.Minute)
-		assert.Must(t, f.Close(t.Context()))
 	})
 }

@@ -43,10 +43,9 @@ func (p program) run(t *testing.T) (workers, others *callers) {
 
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 0))
-		lanes := ferry.PerKey(p.cfg, func(int) int { return 0 }, func(ctx context.Context, _ int, inputs []int) ([]int, error) {
+		lanes := openPerKey(t, p.cfg, func(int) int { return 0 }, func(ctx context.Context, _ int, inputs []int) ([]int, error) {
 			return inputs, p.store(ctx, random, len(inputs))
 		})
-		defer lanes.Close(t.Context())
 
 		end := time.Now().Add(programTime)
 		var running sync.WaitGroup
@@ -209,11 +208,10 @@ func TestGathering_FailsNoCallerOfAHealthyProgram(t *testing.T) {
 func TestGathering_ALoneImportDoesNotWaitForItself(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		cfg := ferry.Config{GatherBelow: time.Hour, MaxQueuedPerKey: 256, Overflow: ferry.Wait}
-		lanes := ferry.PerKey(cfg, func(int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+		lanes := openPerKey(t, cfg, func(int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			time.Sleep(time.Second)
 			return inputs, nil
 		})
-		defer lanes.Close(t.Context())
 
 		start := time.Now()
 		_, errs := lanes.SubmitInOrder(t.Context(), make([]int, 2000))

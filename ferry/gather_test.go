@@ -327,11 +327,10 @@ func TestGathering_ALaneStaysUnderAnArrivingInput(t *testing.T) {
 
 func TestGathering_KeylessFerriesIgnoreIt(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		lanes := ferry.Keyless(ferry.Config{GatherBelow: time.Hour, Values: ferry.NoValues}, func(_ context.Context, calls []int) ([]int, error) {
+		lanes := openKeyless(t, ferry.Config{GatherBelow: time.Hour}, func(_ context.Context, calls []int) ([]int, error) {
 			time.Sleep(time.Duration(calls[0]) * slowCall)
 			return calls, nil
 		})
-		defer lanes.Close(t.Context())
 
 		go lanes.Submit(t.Context(), 20) // This long call keeps the lane from being removed.
 		synctest.Wait()
@@ -350,11 +349,10 @@ func TestGathering_KeylessFerriesIgnoreIt(t *testing.T) {
 func TestGathering_APoolDoesNotKeepDisplacingAnInput(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		cfg := ferry.Config{GatherBelow: time.Hour, MaxBatch: 4}
-		lanes := ferry.PerKey(cfg, func(int) int { return 0 }, func(_ context.Context, _ int, ranks []int) ([]int, error) {
+		lanes := openPerKey(t, cfg, func(int) int { return 0 }, func(_ context.Context, _ int, ranks []int) ([]int, error) {
 			time.Sleep(slowCall)
 			return ranks, nil
 		}).WithRank(func(rank int) int64 { return int64(rank) })
-		defer lanes.Close(t.Context())
 
 		var workers sync.WaitGroup
 		defer workers.Wait()

@@ -85,11 +85,10 @@ func TestNoOvertaking_ABatchFailsBeforeTheNextInputArrives(t *testing.T) {
 			time.Sleep(time.Second)
 			return keyOf(input)
 		}
-		f := ferry.PerKey(ferry.Config{}, slowKeyOf, func(context.Context, string, []string) ([]string, error) {
+		f := openPerKey(t, ferry.Config{}, slowKeyOf, func(context.Context, string, []string) ([]string, error) {
 			runtime.Goexit()
 			return nil, nil
 		})
-		defer f.Close(t.Context())
 
 		_, errs := f.SubmitInOrder(t.Context(), []string{"a1", "a2", "a3"})
 		wantEachError(t, errs, ferry.ErrGoexit, ferry.ErrSkipped, ferry.ErrSkipped)
@@ -236,7 +235,7 @@ func TestTheFailedBatchOfACancelledCallSkipsNoOtherInput(t *testing.T) {
 
 func TestAFerryWithoutOrderRefusesSubmitInOrder(t *testing.T) {
 	t.Parallel()
-	unused := func(context.Context, []string) ([]int, error) { panic("sent") }
+	unused := func(context.Context, []string) ([]struct{}, error) { panic("sent") }
 	inputs := []string{"a1", "a2"}
 
 	_, keyless := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, unused).SubmitInOrder(t.Context(), inputs)

@@ -72,7 +72,7 @@ func TestErrorsOfSingleInputs_ResultsThatCannotBeMatchedFailTheBatch(t *testing.
 				}
 			}
 
-			keyless := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
+			keyless := openKeyless(t, ferry.Config{}, func(_ context.Context, inputs []int) ([]int, error) {
 				if !tt.withOutputs {
 					return nil, tt.err
 				}
@@ -81,7 +81,7 @@ func TestErrorsOfSingleInputs_ResultsThatCannotBeMatchedFailTheBatch(t *testing.
 			_, errs := keyless.SubmitAll(t.Context(), []int{1, 2})
 			check("Keyless", errs)
 
-			lookup := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(_ context.Context, inputs []int) (map[int]int, error) {
+			lookup := openLookup(t, ferry.Config{}, func(_ context.Context, inputs []int) (map[int]int, error) {
 				if !tt.withOutputs {
 					return nil, tt.err
 				}
@@ -89,8 +89,6 @@ func TestErrorsOfSingleInputs_ResultsThatCannotBeMatchedFailTheBatch(t *testing.
 			})
 			_, errs = lookup.SubmitAll(t.Context(), []int{1, 2})
 			check("Lookup", errs)
-
-			assert.Must(t, errors.Join(keyless.Close(t.Context()), lookup.Close(t.Context())))
 		})
 	}
 }
@@ -98,7 +96,7 @@ func TestErrorsOfSingleInputs_ResultsThatCannotBeMatchedFailTheBatch(t *testing.
 // Otherwise the input that has failed would be reported as missing.
 func TestErrorsOfSingleInputs_ALookupThatReordersItsInputsGetsNoWrongAnswer(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(_ context.Context, inputs []int) (map[int]int, error) {
+		f := openLookup(t, ferry.Config{}, func(_ context.Context, inputs []int) (map[int]int, error) {
 			slices.Sort(inputs)
 			return map[int]int{2: 2}, ferry.InputErrors{errBoom, nil}
 		})
@@ -108,7 +106,6 @@ func TestErrorsOfSingleInputs_ALookupThatReordersItsInputsGetsNoWrongAnswer(t *t
 		for _, err := range errs {
 			assert.Equal(t, strings.Contains(fmt.Sprint(err), "changed its slice of inputs"), true)
 		}
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -130,7 +127,7 @@ func TestErrorsOfSingleInputs_ARetryLoopDoesNotRepeatWrittenInputs(t *testing.T)
 
 func TestErrorsOfSingleInputs_DuplicatesShareAnErrorThatComesWithoutAMap(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(context.Context, []int) (map[int]int, error) {
+		f := openLookup(t, ferry.Config{}, func(context.Context, []int) (map[int]int, error) {
 			return nil, ferry.InputErrors{errBoom, errTooLarge}
 		})
 
@@ -139,7 +136,6 @@ func TestErrorsOfSingleInputs_DuplicatesShareAnErrorThatComesWithoutAMap(t *test
 		for i, want := range []error{errBoom, errBoom, errTooLarge} {
 			assert.ErrorIs(t, errs[i], want)
 		}
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -159,7 +155,7 @@ func TestErrorsOfSingleInputs_ABatchWithSomeOutputsRaisesTheLimit(t *testing.T) 
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			results := []error{context.DeadlineExceeded, tt.errs}
 			var sizes []int
-			f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
+			f := openKeyless(t, ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) ([]int, error) {
 				sizes = append(sizes, len(inputs))
 				if len(sizes) > len(results) {
 					return inputs, nil
@@ -172,7 +168,6 @@ func TestErrorsOfSingleInputs_ABatchWithSomeOutputsRaisesTheLimit(t *testing.T) 
 			}
 
 			assert.Equal(t, sizes[2], tt.want)
-			assert.Must(t, f.Close(t.Context()))
 		})
 	}
 }

@@ -72,7 +72,7 @@ func TestKeylessBatches_InputsCollectWhileAllSlotsAreBusy(t *testing.T) {
 func TestKeylessBatches_SubmitAllFillsEverySlot(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, r.call)
+		f := openKeyless(t, ferry.Config{}, r.call)
 		inputs, began := upTo(64*256), time.Now()
 
 		outs, errs := f.SubmitAll(t.Context(), inputs)
@@ -81,7 +81,6 @@ func TestKeylessBatches_SubmitAllFillsEverySlot(t *testing.T) {
 		assert.Equal(t, slices.Equal(outs, inputs), true)
 		assert.Equal(t, len(r.calls), 64)
 		assert.Equal(t, time.Since(began), time.Second)
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -90,7 +89,7 @@ func TestKeylessSubmitAllReportsEachInput(t *testing.T) {
 		var r recorder[int]
 		var rejected int
 		observer := ferry.Observer{Overloaded: func(any, ferry.Bound) { rejected++ }}
-		f := ferry.Keyless(ferry.Config{MaxQueuedWeight: 5, Observer: observer, Values: ferry.NoValues}, r.call).WithWeight(func(n int) int { return n })
+		f := openKeyless(t, ferry.Config{MaxQueuedWeight: 5, Observer: observer}, r.call).WithWeight(func(n int) int { return n })
 
 		_, errs := f.SubmitAll(t.Context(), []int{2, 6, 2, 2, 1})
 
@@ -100,14 +99,13 @@ func TestKeylessSubmitAllReportsEachInput(t *testing.T) {
 		wantBound(t, errs[4], ferry.MaxQueuedWeight) // It would fit, but would leave a gap.
 		assert.Equal(t, rejected, 2)
 		wantCalls(t, &r, []int{2, 2})
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
 func TestKeylessInputDoesNotLingerAfterWaitingForASlot(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Linger: 100 * time.Millisecond, Values: ferry.NoValues}, r.call)
+		f := openKeyless(t, ferry.Config{MaxInFlight: 1, Linger: 100 * time.Millisecond}, r.call)
 		began := time.Now()
 
 		submitInTurn(t.Context(), f, 1)
@@ -115,7 +113,6 @@ func TestKeylessInputDoesNotLingerAfterWaitingForASlot(t *testing.T) {
 		assert.Must(t, assert.Err(f.Submit(t.Context(), 2)))
 
 		assert.Equal(t, time.Since(began), 2100*time.Millisecond)
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -132,7 +129,7 @@ func TestKeylessKeepsItsThroughputUnderOverload(t *testing.T) {
 
 func overloadKeyless(t *testing.T, giveUpAfter func(context.Context, time.Duration) (context.Context, context.CancelFunc)) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := ferry.Keyless(ferry.Config{MaxInFlight: 2, MaxBatch: 10, Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
+		f := openKeyless(t, ferry.Config{MaxInFlight: 2, MaxBatch: 10}, func(_ context.Context, inputs []int) ([]int, error) {
 			time.Sleep(100 * time.Millisecond)
 			return inputs, nil
 		})
@@ -166,20 +163,18 @@ func overloadKeyless(t *testing.T, giveUpAfter func(context.Context, time.Durati
 		patient.Wait()
 
 		assert.Equal(t, offer(150, 5), 750)
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
 func TestKeylessStalledCallsGiveUpTheirSlots(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{MaxInFlight: 1, StallAfter: 100 * time.Millisecond, Values: ferry.NoValues}, r.call)
+		f := openKeyless(t, ferry.Config{MaxInFlight: 1, StallAfter: 100 * time.Millisecond}, r.call)
 
 		submitInTurn(t.Context(), f, 1, 2)
 		time.Sleep(150 * time.Millisecond)
 
 		wantCalls(t, &r, []int{1}, []int{2})
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -187,7 +182,7 @@ func TestKeylessStalledCallsGiveUpTheirSlots(t *testing.T) {
 func TestKeylessCallersGetNoProvisionalAnswers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		cfg := ferry.Config{StallAfter: time.Second, BatchTimeout: time.Second, Values: ferry.NoValues}
-		f := ferry.Keyless(cfg, func(ctx context.Context, inputs []int) ([]int, error) {
+		f := openKeyless(t, cfg, func(ctx context.Context, inputs []int) ([]int, error) {
 			callProgress, _ := callctx.CallProgressOf(ctx)
 			assert.Equal(t, callProgress.CanDetach(), false)
 			callProgress.Tell(func(int) (int, bool) { return 0, true })
@@ -197,14 +192,13 @@ func TestKeylessCallersGetNoProvisionalAnswers(t *testing.T) {
 		})
 
 		assert.ErrorIs(t, assert.Err(f.Submit(t.Context(), 1)), ferry.ErrStillOut)
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
 func TestOtherFormsRejectMisuse(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, r.call)
+		f := openKeyless(t, ferry.Config{}, r.call)
 		assert.Panics(t, "Keyless: call is nil", func() { ferry.Keyless[int, int](ferry.Config{}, nil) })
 		assert.Panics(t, "Lookup: call is nil", func() { ferry.Lookup[int, int](ferry.Config{}, nil) })
 		assert.Panics(t, "Config.Linger", func() { ferry.Keyless(ferry.Config{Linger: -1, Values: ferry.NoValues}, r.call) })
@@ -217,7 +211,6 @@ func TestOtherFormsRejectMisuse(t *testing.T) {
 
 		assert.Panics(t, "already in use", func() { f.WithRank(func(int) int64 { return 0 }) })
 		assert.Panics(t, "already in use", func() { f.WithWeight(func(int) int { return 0 }) })
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 

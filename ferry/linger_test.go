@@ -170,18 +170,14 @@ func TestBatchFormation_CloseEndsAllLingers(t *testing.T) {
 		p := open(t, ferry.Config{Linger: time.Hour, MaxBatch: 2})
 		p.submit("a1", "b1", "c1", "c2", "c3", "c4", "c5")
 		p.wantOut("c1 c2")
-		closed := make(chan error, 1)
-		go func() { closed <- p.Close(context.Background()) }()
-		synctest.Wait()
+		wait, _ := p.closing()
 		p.wantOut("c1 c2", "a1", "b1")
 		p.land("c")
 		p.wantOut("a1", "b1", "c3 c4") // Batches that form after Close do not linger either.
 		p.land("c")
 		p.wantOut("a1", "b1", "c5")
 		p.land("a", "b", "c")
-		if err := <-closed; err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, wait())
 	})
 }
 
@@ -300,13 +296,12 @@ func TestBatchFormation_TheLingerBeginsInTheQueue(t *testing.T) {
 			time.Sleep(time.Duration(seconds) * time.Second)
 			return 1
 		}
-		f := ferry.Keyless(ferry.Config{Linger: time.Second, Values: ferry.NoValues}, r.call).WithWeight(weighSlowly)
+		f := openKeyless(t, ferry.Config{Linger: time.Second}, r.call).WithWeight(weighSlowly)
 
 		go f.SubmitAll(t.Context(), []int{0, 2})
 		time.Sleep(2500 * time.Millisecond)
 		assert.NoError(t, assert.Err(f.Submit(t.Context(), 0)))
 
 		wantCalls(t, &r, []int{0, 2, 0})
-		assert.Must(t, f.Close(t.Context()))
 	})
 }

@@ -106,7 +106,7 @@ func TestLogObserverLimitsBatchesAndProjectionsSeparately(t *testing.T) {
 func TestLogObserverTellsAShortOutageBesideBadInputs(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var log logged
-		f := ferry.Keyless(ferry.Config{Observer: ferry.LogObserver(log.logger()), Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
+		f := openKeyless(t, ferry.Config{Observer: ferry.LogObserver(log.logger())}, func(_ context.Context, inputs []int) ([]int, error) {
 			switch {
 			case inputs[0]/100 == 5:
 				return nil, errors.New("connection refused")
@@ -115,7 +115,6 @@ func TestLogObserverTellsAShortOutageBesideBadInputs(t *testing.T) {
 			}
 			return inputs, nil
 		})
-		defer f.Close(t.Context())
 
 		for input := range 1000 {
 			f.Submit(t.Context(), input)

@@ -61,7 +61,7 @@ func TestLookups_EachCallerGetsTheResultOfItsInput(t *testing.T) {
 func TestLookupSplitsAtTheInputThatTheCallNames(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
-		f := ferry.Lookup(ferry.Config{MaxInFlight: 1, Values: ferry.NoValues}, func(ctx context.Context, distinct []int) (map[int]int, error) {
+		f := openLookup(t, ferry.Config{MaxInFlight: 1}, func(ctx context.Context, distinct []int) (map[int]int, error) {
 			_, _ = r.call(ctx, distinct)
 			if i := slices.Index(distinct, -1); i >= 0 {
 				return nil, &divisible{culprit: i}
@@ -73,7 +73,6 @@ func TestLookupSplitsAtTheInputThatTheCallNames(t *testing.T) {
 		f.SubmitAll(t.Context(), []int{-1, -1, -1})
 
 		wantCalls(t, &r, []int{1, 2, -1, 3}, []int{1, 2}, []int{-1}, []int{3}, []int{-1})
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 

@@ -2,7 +2,6 @@ package ferry_test
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,8 +10,6 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 )
-
-type loader = ferry.Ferry[struct{}, int, ferry.Found[int]]
 
 // loadFrom looks all keys up in next, and returns the results as those of another lookup.
 func loadFrom(ctx context.Context, next *loader, keys []int) (map[int]int, error) {
@@ -41,9 +38,9 @@ func TestPoisonAcrossKeys_NestedLoadersHaveALinearCost(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		const size = 256
 		store := &pickyStore{err: errTooLarge}
-		third := ferry.Lookup(ferry.Config{Values: ferry.FirstCaller}, store.getMany)
-		second := ferry.Lookup(ferry.Config{Values: ferry.FirstCaller}, func(ctx context.Context, keys []int) (map[int]int, error) { return loadFrom(ctx, third, keys) })
-		first := ferry.Lookup(ferry.Config{Values: ferry.FirstCaller}, func(ctx context.Context, keys []int) (map[int]int, error) { return loadFrom(ctx, second, keys) })
+		third := openLookup(t, ferry.Config{Values: ferry.FirstCaller}, store.getMany)
+		second := openLookup(t, ferry.Config{Values: ferry.FirstCaller}, func(ctx context.Context, keys []int) (map[int]int, error) { return loadFrom(ctx, third, keys) })
+		first := openLookup(t, ferry.Config{Values: ferry.FirstCaller}, func(ctx context.Context, keys []int) (map[int]int, error) { return loadFrom(ctx, second, keys) })
 		ctx := countingContext{t.Context(), &atomic.Int64{}}
 
 		found, errs := first.SubmitAll(ctx, upTo(size))
@@ -53,15 +50,13 @@ func TestPoisonAcrossKeys_NestedLoadersHaveALinearCost(t *testing.T) {
 		if got := ctx.calls.Load(); got > 4*size {
 			t.Errorf("got %d calls of Value, want at most %d", got, 4*size)
 		}
-		assert.Must(t, errors.Join(first.Close(t.Context()), second.Close(t.Context()), third.Close(t.Context())))
 	})
 }
 
 // mutualLoaders returns two loaders that look a positive key up by asking the other for its negation.
-func mutualLoaders(cfg ferry.Config) (pair [2]*loader) {
-	cfg.Values = ferry.NoValues
+func mutualLoaders(t *testing.T, cfg ferry.Config) (pair [2]*loader) {
 	for i := range pair {
-		pair[i] = ferry.Lookup(cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
+		pair[i] = openLookup(t, cfg, func(ctx context.Context, keys []int) (map[int]int, error) {
 			time.Sleep(10 * ms)
 			for _, key := range keys {
 				if key < 0 {
@@ -92,7 +87,7 @@ func TestLoadersThatUseEachOther(t *testing.T) {
 	}
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
-			pair, began := mutualLoaders(tt.cfg), time.Now()
+			pair, began := mutualLoaders(t, tt.cfg), time.Now()
 			ctx, cancel := context.WithTimeout(t.Context(), tt.patience)
 			defer cancel()
 
@@ -107,7 +102,6 @@ func TestLoadersThatUseEachOther(t *testing.T) {
 				assert.NoError(t, assert.Err(l.Submit(t.Context(), 2)))
 			}
 			assert.Equal(t, time.Since(began) < tt.took+time.Second, true)
-			assert.Must(t, errors.Join(pair[0].Close(t.Context()), pair[1].Close(t.Context())))
 		})
 	}
 }
@@ -115,7 +109,7 @@ func TestLoadersThatUseEachOther(t *testing.T) {
 // The second loader's batch has a caller from inside the first, and one whose input needs the first.
 func TestPoisonAcrossKeys_ANeighbourInsideAnotherLoaderFailsNoLookup(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		pair := mutualLoaders(ferry.Config{Linger: 100 * ms})
+		pair := mutualLoaders(t, ferry.Config{Linger: 100 * ms})
 
 		var callers sync.WaitGroup
 		for _, l := range pair {
@@ -123,7 +117,5 @@ func TestPoisonAcrossKeys_ANeighbourInsideAnotherLoaderFailsNoLookup(t *testing.
 			time.Sleep(50 * ms)
 		}
 		callers.Wait()
-
-		assert.Must(t, errors.Join(pair[0].Close(t.Context()), pair[1].Close(t.Context())))
 	})
 }

@@ -79,10 +79,7 @@ func TestObserverIsToldHowACallEnded(t *testing.T) {
 		p.submit("a1")
 		p.finish("a", func() ([]string, error) { panic("boom") })
 		p.submit("a2")
-		p.finish("a", func() ([]string, error) {
-			runtime.Goexit()
-			return nil, nil
-		})
+		p.finish("a", exitGoroutine)
 		p.submit("a3")
 		p.finish("a", func() ([]string, error) { return nil, nil })
 		if len(ends) != 3 {

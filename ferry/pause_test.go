@@ -3,7 +3,9 @@ package ferry_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,11 +17,9 @@ import (
 
 // pausing returns a ferry whose calls run a function of the test, one for each key.
 func pausing(t *testing.T, cfg ferry.Config, call func(ctx context.Context, key string) error) *ferry.Ferry[string, string, string] {
-	f := ferry.PerKey(cfg, func(input string) string { return input }, func(ctx context.Context, key string, inputs []string) ([]string, error) {
+	return openPerKey(t, cfg, func(input string) string { return input }, func(ctx context.Context, key string, inputs []string) ([]string, error) {
 		return inputs, call(ctx, key)
 	})
-	t.Cleanup(func() { f.Close(context.Background()) })
-	return f
 }
 
 // A call that pauses holds no slot, and takes its turn when it goes on.
@@ -66,20 +66,8 @@ func TestBackoffFreesSlots_APauseGivesTheSlotAway(t *testing.T) {
 		want := "[a begins b begins b ends c begins c ends a ends]"
 		mu.Lock()
 		defer mu.Unlock()
-		if got := "[" + join(order) + "]"; got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		assert.Equal(t, fmt.Sprint(order), want)
 	})
-}
-
-func join(all []string) (s string) {
-	for i, text := range all {
-		if i > 0 {
-			s += " "
-		}
-		s += text
-	}
-	return s
 }
 
 // Calls that hold something that others need keep their slots. Otherwise all would wait for
@@ -103,20 +91,17 @@ func TestBackoffFreesSlots_HoldingKeepsTheSlot(t *testing.T) {
 			})
 			began := time.Now()
 			var all sync.WaitGroup
-			var mu sync.Mutex
-			failed := 0
+			var failed atomic.Int64
 			for _, key := range many("k", 8) {
 				all.Go(func() {
 					if _, err := f.Submit(t.Context(), key); err != nil {
-						mu.Lock()
-						defer mu.Unlock()
-						failed++
+						failed.Add(1)
 					}
 				})
 			}
 			all.Wait()
-			if took := time.Since(began); holding && (took != 4*time.Second || failed > 0) {
-				t.Errorf("took %v, and %d failed, want 4 s and none", took, failed)
+			if took := time.Since(began); holding && (took != 4*time.Second || failed.Load() > 0) {
+				t.Errorf("took %v, and %d failed, want 4 s and none", took, failed.Load())
 			} else if !holding && took < 30*time.Second {
 				t.Errorf("took %v: this is what Holding is for", took)
 			}

@@ -72,8 +72,8 @@ func failedInputs(inputs []int, errs []error) (failed []int) {
 
 // sharedRequests is the environment of a pipeline that reads through a Lookup and writes through a Keyless ferry.
 type sharedRequests struct {
-	reads  *ferry.Ferry[struct{}, int, ferry.Found[int]]
-	writes *ferry.Ferry[struct{}, int, int]
+	reads  *loader
+	writes *writer
 }
 
 func (s sharedRequests) read(ctx context.Context, key int) (int, error) {
@@ -176,15 +176,13 @@ func TestPoisonAcrossKeys_WhichErrorsSplitABatch(t *testing.T) {
 			}
 			store := &pickyStore{err: tt.err}
 
-			keyless := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, store.putMany)
+			keyless := openKeyless(t, ferry.Config{}, store.putMany)
 			_, errs := keyless.SubmitAll(t.Context(), inputs)
 			check(errs, tt.keyless)
 
-			lookup := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, store.getMany)
+			lookup := openLookup(t, ferry.Config{}, store.getMany)
 			_, errs = lookup.SubmitAll(t.Context(), inputs)
 			check(errs, tt.lookup)
-
-			assert.Must(t, errors.Join(keyless.Close(t.Context()), lookup.Close(t.Context())))
 		})
 	}
 }
@@ -206,7 +204,7 @@ func TestPoisonAcrossKeys_EarlierChunksAreNotWrittenAgain(t *testing.T) {
 		for returning, outputsOf := range outputs {
 			assert.RunInBubble(t, name+", "+returning, func(t *testing.T) {
 				var written []int
-				f := ferry.Keyless(ferry.Config{MaxInFlight: 1, Values: ferry.NoValues}, func(_ context.Context, inputs []int) ([]int, error) {
+				f := openKeyless(t, ferry.Config{MaxInFlight: 1}, func(_ context.Context, inputs []int) ([]int, error) {
 					for chunk := range slices.Chunk(inputs, 2) {
 						if slices.Contains(chunk, poison) {
 							return outputsOf(written, inputs), errTooLarge
@@ -223,7 +221,6 @@ func TestPoisonAcrossKeys_EarlierChunksAreNotWrittenAgain(t *testing.T) {
 					assert.ErrorContains(t, err, "failure.Divisible")
 					assert.Equal(t, failure.IsNotWritten(err), false)
 				}
-				assert.Must(t, f.Close(t.Context()))
 			})
 		}
 	}
@@ -234,7 +231,7 @@ func TestPoisonAcrossKeys_ADivisibleErrorSplitsWhateverTheOutputs(t *testing.T) 
 	inputs := []int{1, 2, poison, 4}
 	for _, outputs := range []int{0, 1, len(inputs)} {
 		assert.RunInBubble(t, fmt.Sprint(outputs, " outputs"), func(t *testing.T) {
-			f := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, func(_ context.Context, batch []int) ([]int, error) {
+			f := openKeyless(t, ferry.Config{}, func(_ context.Context, batch []int) ([]int, error) {
 				if slices.Contains(batch, poison) {
 					return make([]int, min(outputs, len(batch))), splittable{errTooLarge}
 				}
@@ -245,7 +242,6 @@ func TestPoisonAcrossKeys_ADivisibleErrorSplitsWhateverTheOutputs(t *testing.T) 
 
 			assert.EqualSlices(t, failedInputs(inputs, errs), []int{poison})
 			assert.Equal(t, failure.IsBadInput(errs[2]), true)
-			assert.Must(t, f.Close(t.Context()))
 		})
 	}
 }
@@ -257,13 +253,12 @@ func TestPoisonAcrossKeys_DuplicatesOfThePoisonCostNoMoreCalls(t *testing.T) {
 			inputs = append(inputs, key, poison)
 		}
 		store := &pickyStore{err: errTooLarge}
-		f := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, store.getMany)
+		f := openLookup(t, ferry.Config{}, store.getMany)
 
 		_, errs := f.SubmitAll(t.Context(), inputs)
 
 		assert.EqualSlices(t, failedInputs(inputs, errs), slices.Repeat([]int{poison}, 65))
 		assert.Equal(t, store.requests.Load(), 1+2*6)
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -272,8 +267,8 @@ func TestPoisonAcrossKeys_ALookupSplitsForTheErrorOfAnother(t *testing.T) {
 	t.Parallel()
 	for name, err := range map[string]error{"permanent": errTooLarge, "divisible too": splittable{errTooLarge}} {
 		assert.RunInBubble(t, name, func(t *testing.T) {
-			inner := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, (&pickyStore{err: err}).getMany)
-			outer := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(ctx context.Context, keys []int) (map[int]int, error) {
+			inner := openLookup(t, ferry.Config{}, (&pickyStore{err: err}).getMany)
+			outer := openLookup(t, ferry.Config{}, func(ctx context.Context, keys []int) (map[int]int, error) {
 				_, errs := inner.SubmitAll(ctx, keys)
 				return identities(keys), cmp.Or(errs...)
 			})
@@ -281,7 +276,6 @@ func TestPoisonAcrossKeys_ALookupSplitsForTheErrorOfAnother(t *testing.T) {
 			_, errs := outer.SubmitAll(t.Context(), upTo(100))
 
 			assert.EqualSlices(t, failedInputs(upTo(100), errs), []int{poison})
-			assert.Must(t, errors.Join(outer.Close(t.Context()), inner.Close(t.Context())))
 		})
 	}
 }
@@ -296,7 +290,7 @@ func (splittable) Divisible() bool { return true }
 func TestPoisonAcrossKeys_ALookupRecoversFromSplittingEverything(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		began := time.Now()
-		f := ferry.Lookup(ferry.Config{MaxInFlight: 2, MaxBatch: 100, Values: ferry.NoValues}, func(_ context.Context, keys []int) (map[int]int, error) {
+		f := openLookup(t, ferry.Config{MaxInFlight: 2, MaxBatch: 100}, func(_ context.Context, keys []int) (map[int]int, error) {
 			time.Sleep(100 * ms)
 			if time.Since(began) < 5*time.Second {
 				return nil, errTooLarge
@@ -310,7 +304,6 @@ func TestPoisonAcrossKeys_ALookupRecoversFromSplittingEverything(t *testing.T) {
 		if got.InSpike < 0.95 || got.Recovered < 1 {
 			t.Errorf("got %+v, want the full load served from two seconds after the fault", got)
 		}
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -322,12 +315,11 @@ func TestPoisonAcrossKeys_AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
 			assert.Equal(t, is, b.Split)
 			divisible = append(divisible, is)
 		}}
-		f := ferry.Lookup(ferry.Config{MaxInFlight: 1, Observer: observer, Values: ferry.NoValues}, (&pickyStore{err: errTooLarge}).getMany)
+		f := openLookup(t, ferry.Config{MaxInFlight: 1, Observer: observer}, (&pickyStore{err: errTooLarge}).getMany)
 
 		f.SubmitAll(t.Context(), []int{poison, 1})
 
 		assert.EqualSlices(t, divisible, []bool{true, false, false})
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -335,9 +327,9 @@ func TestPoisonAcrossKeys_AnObserverSeesWhichErrorsAreDivisible(t *testing.T) {
 func TestALookupsErrorDoesNotSplitAnOuterWrite(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		store := &pickyStore{err: &divisible{culprit: 0}}
-		reads := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, store.getMany)
+		reads := openLookup(t, ferry.Config{}, store.getMany)
 		calls := 0
-		writes := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, func(ctx context.Context, _ []int) ([]int, error) {
+		writes := openKeyless(t, ferry.Config{}, func(ctx context.Context, _ []int) ([]int, error) {
 			calls++
 			return nil, assert.Err(reads.Submit(ctx, poison))
 		})
@@ -345,6 +337,5 @@ func TestALookupsErrorDoesNotSplitAnOuterWrite(t *testing.T) {
 		writes.SubmitAll(t.Context(), upTo(4))
 
 		assert.Equal(t, calls, 1)
-		assert.Must(t, errors.Join(writes.Close(t.Context()), reads.Close(t.Context())))
 	})
 }

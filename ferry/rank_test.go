@@ -77,7 +77,7 @@ func TestOrderByRank_ALargeBacklogInReverseOrder(t *testing.T) {
 	t.Parallel()
 	const backlog = 200_000
 	var sent []int
-	f := ferry.PerKey(ferry.Config{MaxQueued: -1, MaxQueuedPerKey: -1}, func(int) int { return 1 },
+	f := openPerKey(t, ferry.Config{MaxQueued: -1, MaxQueuedPerKey: -1}, func(int) int { return 1 },
 		func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			sent = append(sent, inputs...)
 			return inputs, nil
@@ -90,7 +90,6 @@ func TestOrderByRank_ALargeBacklogInReverseOrder(t *testing.T) {
 	assert.Must(t, errors.Join(errs...))
 	assert.Equal(t, slices.Equal(outs, inputs), true)
 	assert.Equal(t, slices.Equal(sent, upTo(backlog)), true)
-	assert.Must(t, f.Close(t.Context()))
 }
 
 func TestAPanicInRankFailsOnlyItsInput(t *testing.T) {

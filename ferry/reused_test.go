@@ -20,7 +20,7 @@ func nameOf(input accountName) accountName { return input }
 func TestALaneOutlivesTheKeyOfItsFirstCaller(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		proceed := make(chan struct{})
-		f := ferry.PerKey(ferry.Config{}, nameOf, func(_ context.Context, key accountName, _ []accountName) ([]accountName, error) {
+		f := openPerKey(t, ferry.Config{}, nameOf, func(_ context.Context, key accountName, _ []accountName) ([]accountName, error) {
 			<-proceed
 			return []accountName{key}, nil
 		})
@@ -44,7 +44,6 @@ func TestALaneOutlivesTheKeyOfItsFirstCaller(t *testing.T) {
 
 		assert.Equal(t, bookedOn, "ann")
 		assert.Equal(t, f.Stats().Lanes, 0)
-		assert.NoError(t, f.Close(t.Context()))
 	})
 }
 
@@ -52,7 +51,7 @@ func TestHotKeysOutliveTheirCallers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var hot ferry.HotKeys
 		cfg := ferry.Config{Observer: hot.Observer()}
-		f := ferry.PerKey(cfg, nameOf, func(_ context.Context, _ accountName, inputs []accountName) ([]accountName, error) {
+		f := openPerKey(t, cfg, nameOf, func(_ context.Context, _ accountName, inputs []accountName) ([]accountName, error) {
 			return inputs, nil
 		})
 
@@ -63,7 +62,6 @@ func TestHotKeysOutliveTheirCallers(t *testing.T) {
 		}
 
 		assert.Equal[any](t, hot.Hottest(1)[0].Key, accountName("ann"))
-		assert.NoError(t, f.Close(t.Context()))
 	})
 }
 

@@ -23,8 +23,7 @@ func TestOnlyThePartsOfABatchKnowWhyItWasSplit(t *testing.T) {
 		}
 		return inputs, nil
 	}
-	f := ferry.PerKey(ferry.Config{Linger: time.Hour, MaxBatch: 2}, func(int) int { return 1 }, call)
-	defer f.Close(t.Context())
+	f := openPerKey(t, ferry.Config{Linger: time.Hour, MaxBatch: 2}, func(int) int { return 1 }, call)
 
 	f.SubmitAll(t.Context(), []int{1, 2})
 	f.SubmitAll(t.Context(), []int{3, 4})

@@ -51,11 +51,7 @@ func TestPoisonIsolation_ABadInputFailsAlone(t *testing.T) {
 				log = append(log, places...)
 				return places, nil
 			})
-			numbers := make([]int, len(inputs))
-			for i := range numbers {
-				numbers[i] = i
-			}
-			outs, errs := f.SubmitAll(context.Background(), numbers)
+			outs, errs := f.SubmitAll(context.Background(), upTo(len(inputs)))
 			assert.Must(t, f.Close(context.Background()))
 			var want []int
 			bad := 0

@@ -20,7 +20,7 @@ import (
 )
 
 // crate is the n-th input that a caller submits for a key. Other tests use it for any input with a key and a number,
-// because each further instantiation of Ferry takes about two seconds to compile.
+// to share the compiled ferry.
 type crate struct{ key, caller, n int }
 
 // hold records what the calls of a stress test were given.

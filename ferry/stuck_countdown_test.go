@@ -13,21 +13,15 @@ import (
 // tellingFerry returns a ferry whose calls report their outputs in advance after commitTime, and then hang until the
 // test ends.
 func tellingFerry(t *testing.T, stallAfter, commitTime time.Duration) *ferry.Ferry[string, string, string] {
-	release := make(chan struct{})
 	cfg := ferry.Config{StallAfter: stallAfter, BatchTimeout: -1}
-	f := ferry.PerKey(cfg, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
+	return openPerKey(t, cfg, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
 		time.Sleep(commitTime)
 		progress, _ := callctx.CallProgressOf(ctx)
 		progress.Tell(func(input string) (string, bool) { return "told " + input, true })
 
-		<-release
+		<-t.Context().Done()
 		return inputs, nil
 	})
-	t.Cleanup(func() {
-		close(release)
-		assert.NoError(t, f.Close(context.Background()))
-	})
-	return f
 }
 
 func TestProvisionalAnswersComeShortlyBeforeTheDeadline(t *testing.T) {

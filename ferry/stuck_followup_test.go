@@ -44,9 +44,7 @@ func newProjecting(t *testing.T, cfg ferry.Config) projecting {
 	}
 
 	cfg.StallAfter = 250 * ms
-	f := ferry.PerKey(cfg, func(key int) int { return key }, call)
-	t.Cleanup(func() { assert.NoError(t, f.Close(context.Background())) })
-	return projecting{f, t, next}
+	return projecting{openPerKey(t, cfg, func(key int) int { return key }, call), t, next}
 }
 
 // submit causes a call that runs p.

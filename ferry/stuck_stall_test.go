@@ -66,7 +66,7 @@ func TestStalledCalls_GiveUpTheirSlots(t *testing.T) {
 func TestStalledCalls_AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		store := make(chan struct{}, 1)
-		f := ferry.PerKey(ferry.Config{StallAfter: 250 * ms}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+		f := openPerKey(t, ferry.Config{StallAfter: 250 * ms}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			store <- struct{}{}
 			time.Sleep(50 * time.Millisecond)
 			<-store
@@ -77,7 +77,6 @@ func TestStalledCalls_AnOverloadedStoreGetsNoMoreCalls(t *testing.T) {
 		}
 		pass(20 * time.Second)
 		assert.Equal(t, f.Stats().InFlight, 64)
-		assert.NoError(t, f.Close(t.Context()))
 	})
 }
 
@@ -124,7 +123,7 @@ func TestShrinkingBatches_GrowAgainAfterATimeout(t *testing.T) {
 			var cost atomic.Int64
 			cost.Store(int64(each))
 			var sizes []int
-			f := ferry.PerKey(ferry.Config{Linger: time.Millisecond}, func(int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+			f := openPerKey(t, ferry.Config{Linger: time.Millisecond}, func(int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 				sizes = append(sizes, len(inputs))
 				took := time.Duration(cost.Load()) * time.Duration(len(inputs))
 				if time.Sleep(took); took > 22*time.Second {
@@ -151,7 +150,6 @@ func TestShrinkingBatches_GrowAgainAfterATimeout(t *testing.T) {
 			if got := slices.Max(sizes); got != 256 {
 				t.Errorf("after the recovery: got batches of %v, want some of 256", sizes)
 			}
-			assert.NoError(t, f.Close(t.Context()))
 		})
 	}
 }

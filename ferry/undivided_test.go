@@ -18,7 +18,7 @@ import (
 func TestPoisonAcrossKeys_RetriesGetPastARefusalThatDoesNotSplit(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		store := &pickyStore{err: errTooLarge}
-		f := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, store.putMany)
+		f := openKeyless(t, ferry.Config{}, store.putMany)
 		inputs := upTo(256)
 
 		_, errs := f.SubmitAll(t.Context(), inputs)
@@ -37,7 +37,6 @@ func TestPoisonAcrossKeys_RetriesGetPastARefusalThatDoesNotSplit(t *testing.T) {
 
 		assert.EqualSlices(t, failedInputs(inputs, errs), []int{poison})
 		assert.Equal(t, failure.IsBadInput(errs[poison]), true)
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
@@ -85,13 +84,12 @@ func TestTheLogOfARefusalThatDoesNotSplit(t *testing.T) {
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			var log logged
-			f := ferry.Keyless(ferry.Config{Observer: ferry.LogObserver(log.logger()), Values: ferry.NoValues}, (&pickyStore{err: tt.err}).putMany)
+			f := openKeyless(t, ferry.Config{Observer: ferry.LogObserver(log.logger())}, (&pickyStore{err: tt.err}).putMany)
 
 			f.SubmitAll(t.Context(), []int{1, poison})
 
 			assert.Contains(t, log.String(), "batch failed", tt.want)
 			assert.NotContains(t, log.String(), "SECRET")
-			assert.Must(t, f.Close(t.Context()))
 		})
 	}
 }

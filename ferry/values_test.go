@@ -2,7 +2,6 @@ package ferry_test
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,15 +13,24 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// tenantOf is a batch function that returns the tag of its context for each input.
-func tenantOf(ctx context.Context, inputs []int) ([]any, error) {
-	return slices.Repeat([]any{ctx.Value(tag{})}, len(inputs)), nil
+// ofTenant returns the context of a request that has its own pointer to the number of its tenant.
+func ofTenant(t *testing.T, number int) context.Context {
+	return context.WithValue(t.Context(), tag{}, &number)
+}
+
+// tenantOf is a batch function that returns the tenant of its context for each input, or 0 if there is none.
+func tenantOf(ctx context.Context, inputs []int) ([]int, error) {
+	tenant := 0
+	if pointer := ctx.Value(tag{}); pointer != nil {
+		tenant = *pointer.(*int)
+	}
+	return slices.Repeat([]int{tenant}, len(inputs)), nil
 }
 
 // submitTogether submits each caller's index, in order and at one instant, and returns the outputs. They must all succeed.
-func submitTogether[O any](t *testing.T, f *ferry.Ferry[struct{}, int, O], callers ...context.Context) []O {
+func submitTogether(t *testing.T, f *writer, callers ...context.Context) []int {
 	t.Helper()
-	outs := make([]O, len(callers))
+	outs := make([]int, len(callers))
 
 	var all sync.WaitGroup
 	for i, ctx := range callers {
@@ -40,15 +48,14 @@ func submitTogether[O any](t *testing.T, f *ferry.Ferry[struct{}, int, O], calle
 // The tenant is in the key, and each request has its own pointer to it.
 func TestPerKeyKeepsTheFirstCallersValues(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
+		first, second := ofTenant(t, 7), ofTenant(t, 7)
 		noKey := func(int) struct{} { return struct{}{} }
-		f := ferry.PerKey(ferry.Config{Linger: ms}, noKey, func(ctx context.Context, _ struct{}, inputs []int) ([]any, error) {
+		f := ferry.PerKey(ferry.Config{Linger: ms}, noKey, func(ctx context.Context, _ struct{}, inputs []int) ([]int, error) {
+			assert.Equal(t, ctx.Value(tag{}), first.Value(tag{}))
 			return tenantOf(ctx, inputs)
 		})
-		first, second := new("acme"), new("acme")
 
-		outs := submitTogether(t, f, context.WithValue(t.Context(), tag{}, first), context.WithValue(t.Context(), tag{}, second))
-
-		assert.EqualSlices(t, outs, []any{first, first})
+		assert.EqualSlices(t, submitTogether(t, f, first, second), []int{7, 7})
 		assert.Must(t, f.Close(t.Context()))
 	})
 }
@@ -66,31 +73,26 @@ func TestChosenValues_LoadDoesNotChangeThem(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		values func([]context.Context) context.Context
-		want   string
+		want   int
 	}{
-		"NoValues":    {ferry.NoValues, "none"},
-		"FirstCaller": {ferry.FirstCaller, "acme"},
+		"NoValues":    {ferry.NoValues, 0},
+		"FirstCaller": {ferry.FirstCaller, 7},
 	}
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			var calls atomic.Int64
-			f := ferry.Keyless(ferry.Config{Values: tt.values}, func(ctx context.Context, inputs []int) ([]string, error) {
+			f := ferry.Keyless(ferry.Config{Values: tt.values}, func(ctx context.Context, inputs []int) ([]int, error) {
 				calls.Add(1)
 				time.Sleep(10 * ms)
-
-				tenant := "none"
-				if pointer, ok := ctx.Value(tag{}).(*string); ok {
-					tenant = *pointer
-				}
-				return slices.Repeat([]string{tenant}, len(inputs)), nil
+				return tenantOf(ctx, inputs)
 			})
 
 			callers := make([]context.Context, 200)
 			for i := range callers {
-				callers[i] = context.WithValue(t.Context(), tag{}, new("acme"))
+				callers[i] = ofTenant(t, 7)
 			}
 
-			assert.EqualSlices(t, submitTogether(t, f, callers...), slices.Repeat([]string{tt.want}, len(callers)))
+			assert.EqualSlices(t, submitTogether(t, f, callers...), slices.Repeat([]int{tt.want}, len(callers)))
 			assert.Equal(t, calls.Load(), 64+1)
 			assert.Must(t, f.Close(t.Context()))
 		})
@@ -101,7 +103,7 @@ func TestChosenValues_LoadDoesNotChangeThem(t *testing.T) {
 func TestChosenValues_TheCallersCancellationIsNoValue(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		request, cancel := context.WithCancelCause(tagged("acme"))
-		f := ferry.Keyless(ferry.Config{Linger: ms, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
+		f := openKeyless(t, ferry.Config{Linger: ms, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
 			cancel(errBoom)
 			synctest.Wait()
 
@@ -119,34 +121,32 @@ func TestChosenValues_TheCallersCancellationIsNoValue(t *testing.T) {
 		time.Sleep(time.Second)
 
 		assert.ErrorIs(t, context.Cause(request), errBoom)
-		assert.Must(t, f.Close(t.Context()))
 	})
 }
 
 func TestChosenValues_EachPartOfASplitBatchHasItsOwn(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := ferry.Keyless(ferry.Config{Linger: ms, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]any, error) {
+		f := openKeyless(t, ferry.Config{Linger: ms, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
 			if len(inputs) > 2 {
 				return nil, &divisible{culprit: -1}
 			}
 			return tenantOf(ctx, inputs)
 		})
 
-		outs := submitTogether(t, f, tagged("a"), tagged("b"), tagged("c"), tagged("d"))
+		outs := submitTogether(t, f, ofTenant(t, 1), ofTenant(t, 2), ofTenant(t, 3), ofTenant(t, 4))
 
-		assert.EqualSlices(t, outs, []any{"a", "a", "c", "c"})
-		assert.Must(t, f.Close(t.Context()))
+		assert.EqualSlices(t, outs, []int{1, 1, 3, 3})
 	})
 }
 
 func TestChosenValues_ReentryIsRefusedWithoutThem(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		var outer *ferry.Ferry[struct{}, int, int]
-		inner := ferry.Keyless(ferry.Config{Linger: ms, Values: ferry.NoValues}, func(ctx context.Context, inputs []int) ([]int, error) {
+		var outer *writer
+		inner := openKeyless(t, ferry.Config{Linger: ms, Values: ferry.NoValues}, func(ctx context.Context, inputs []int) ([]int, error) {
 			assert.Equal(t, len(inputs), 2)
 			return inputs, assert.Err(outer.Submit(ctx, 1))
 		})
-		outer = ferry.Keyless(ferry.Config{Values: ferry.NoValues}, func(inside context.Context, inputs []int) ([]int, error) {
+		outer = openKeyless(t, ferry.Config{Values: ferry.NoValues}, func(inside context.Context, inputs []int) ([]int, error) {
 			return inputs, assert.Err(inner.Submit(inside, 1))
 		})
 		go inner.Submit(t.Context(), 2)
@@ -155,7 +155,6 @@ func TestChosenValues_ReentryIsRefusedWithoutThem(t *testing.T) {
 		_, err := outer.Submit(t.Context(), 1)
 
 		assert.ErrorIs(t, err, ferry.ErrReentrant)
-		assert.Must(t, errors.Join(outer.Close(t.Context()), inner.Close(t.Context())))
 	})
 }
 
@@ -166,10 +165,10 @@ func TestChosenValues_StagesDoNotMultiplyLookups(t *testing.T) {
 		var lookups []int64 // of each stage
 		var pending sync.WaitGroup
 
-		var first *ferry.Ferry[struct{}, int, int]
+		var first *writer
 		for range 3 {
 			next := first
-			first = ferry.Keyless(ferry.Config{Linger: ms, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
+			first = openKeyless(t, ferry.Config{Linger: ms, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
 				before := asked.Load()
 				assert.Equal(t, ctx.Value(tag{}), "acme")
 				lookups = append(lookups, asked.Load()-before)
@@ -179,7 +178,6 @@ func TestChosenValues_StagesDoNotMultiplyLookups(t *testing.T) {
 				}
 				return inputs, nil
 			})
-			defer first.Close(t.Context())
 		}
 
 		for i := range 10 {
