@@ -119,25 +119,17 @@ func TestAwait(t *testing.T) {
 	})
 }
 
-// unreadable fails every read.
-type unreadable struct {
-	ledger
-	err error
-}
-
-func (u unreadable) ReadFor(context.Context, string, []string) (log backends.Log[int, string, int], err error) {
-	return log, u.err
-}
-
 func TestAwaitWithoutReads(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		b := &bank{ledger: unreadable{memory.NewLogOf[ledger](), backends.ErrUnknown}}
+		f := newFrail(memory.NewLogOf[ledger]())
+		f.on = each("read for", backends.ErrUnknown)
+		b := &bank{ledger: f}
 		if got := <-await(ctx, b, "1"); got.after != time.Second || !errors.Is(got.err, backends.ErrUnknown) {
 			t.Errorf("got %+v, want the error of the reads after a second", got)
 		}
-		b.ledger = unreadable{b.ledger, backends.ErrUndecodable}
+		f.on = each("read for", backends.ErrUndecodable)
 		if got := <-await(t.Context(), b, "1"); got.after != 0 || !errors.Is(got.err, backends.ErrUndecodable) {
 			t.Errorf("got %+v, want an error that is permanent at once", got)
 		}

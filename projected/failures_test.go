@@ -27,6 +27,13 @@ type frail struct {
 
 func newFrail(store ledger) *frail { return &frail{ledger: store, counts: map[string]int{}} }
 
+// makeFrail puts a frail store in front of the logs of s.
+func (s *shelf) makeFrail() *frail {
+	f := newFrail(s.ledger)
+	s.ledger = f
+	return f
+}
+
 func (f *frail) ask(op string) error {
 	f.ops = append(f.ops, op)
 	if f.counts[op]++; f.on != nil {
@@ -135,22 +142,16 @@ func TestCommitDecides_FailuresOfALogStore(t *testing.T) {
 				if way != "one object" {
 					s.fail = refuse(func(n int) bool { return n%2 == 1 })
 				}
-				var err error
 				if op == "register" {
-					err = store.Drop(t.Context(), "shelf")
+					assert.Must(t, store.Drop(t.Context(), "shelf"))
 				} else {
-					_, err = write.Provide(s).Call(t.Context(), "k", postings(0, 2)) // The view leaves out the second.
+					mustCall(t, write.Provide(s).Call, "k", postings(0, 2)) // The view leaves out the second.
 				}
-				if err == nil {
-					_, err = stock.Fold.Provide(s).Call(t.Context(), "k", postings(2, 3)) // And lacks the third.
-				}
-				assert.Must(t, err)
+				s.commitOnly(t, 2, 3) // And lacks the third.
 				down := &backends.Error{Op: op, Class: class, Err: errors.New("down")}
-				f := newFrail(store)
+				f := s.makeFrail()
 				f.on = each(op, down)
-				s.ledger = f
-				outcomes, err := write.Provide(s).Call(t.Context(), "k", postings(1, 4))
-				assert.Must(t, err)
+				outcomes := mustCall(t, write.Provide(s).Call, "k", postings(1, 4))
 				for i, o := range outcomes {
 					if o.Status != projected.Committed || !errors.Is(o.Err, down) && !errors.Is(o.Err, projected.ErrLeftOut) {
 						t.Errorf("%d: got %v, %v, want it committed, because of the store", i+1, o.Status, o.Err)
@@ -187,8 +188,7 @@ func TestWhatACallOnLogsCosts(t *testing.T) {
 			t.Parallel()
 			s := newShelf(t)
 			s.fail = refuse(func(n int) bool { return n == 2 })
-			f := newFrail(s.ledger)
-			s.ledger = f
+			f := s.makeFrail()
 			for _, step := range []struct {
 				what     string
 				from, to int
@@ -204,8 +204,7 @@ func TestWhatACallOnLogsCosts(t *testing.T) {
 				{"a replay of another", 0, 1, "left, read for", ""},
 				{"a replay of what is left out, and a new one", 2, 5, "commit, left, move, read for", ""},
 			} {
-				outcomes, err := write.Provide(s).Call(t.Context(), "k", postings(step.from, step.to))
-				assert.Must(t, err)
+				outcomes := mustCall(t, write.Provide(s).Call, "k", postings(step.from, step.to))
 				for i, o := range outcomes {
 					if leftOut := o.Status == projected.Committed; leftOut != (step.from+i == 2) {
 						t.Errorf("%s, entry %d: got %v, %v", step.what, step.from+i, o.Status, o.Err)
@@ -226,8 +225,7 @@ func TestOneBadRowCostsFewPuts(t *testing.T) {
 	s := newShelf(t)
 	s.whole, s.fail = true, refuse(func(n int) bool { return n == 700 })
 	mustCall(t, stock.Fold.Provide(s).Call, "k", postings(0, 5000))
-	f := newFrail(s.ledger)
-	s.ledger = f
+	f := s.makeFrail()
 	if _, err := stock.Provide(s).Resume(t.Context(), "k"); !errors.Is(err, projected.ErrLeftOut) || f.counts["move"] > 45 {
 		t.Errorf("got %v after %d moves, want all others shown by 45 at most", err, f.counts["move"])
 	}
@@ -239,9 +237,8 @@ func TestExactlyOnceInTx_CommitsInTxThatFail(t *testing.T) {
 	t.Parallel()
 	for _, class := range []error{backends.ErrConflict, backends.ErrUnknown} {
 		s := newShelf(t)
-		f := newFrail(s.ledger)
+		f := s.makeFrail()
 		f.on = script(&backends.Error{Op: "commit", Class: class}, "commit 1")
-		s.ledger = f
 		outcomes, err := inTx.Provide(s).Call(t.Context(), "k", postings(0, 1))
 		if err != nil || outcomes[0].Status != projected.Projected {
 			t.Errorf("%v: got %v, %v, want it projected", class, outcomes, err)
@@ -309,9 +306,8 @@ func TestRowsTriedAgainOnAFrailStore(t *testing.T) {
 			time.Sleep(time.Hour)
 			log, err := s.Read(t.Context(), "k")
 			assert.Must(t, err)
-			f := newFrail(s.ledger)
+			f := s.makeFrail()
 			f.on = tt.on
-			s.ledger = f
 			assert.ErrorIs(t, assert.Err(onShelf.Project(s, t.Context(), "k", log)), tt.want)
 			if got := f.counts["move"]; got < min(tt.moves, 1) || got > tt.moves {
 				t.Errorf("got %d moves, want %d at most", got, tt.moves)
@@ -329,8 +325,7 @@ func TestWhatAViewOfLogsSays(t *testing.T) {
 	s := newShelf(t)
 	store := s.ledger.(*memory.LogStore[string, int, string, int])
 	s.fail = refuse(func(n int) bool { return n == 1 })
-	f := newFrail(store)
-	s.ledger = f
+	f := s.makeFrail()
 	want := func(what string, pending bool, ops string, statuses ...projected.Status) {
 		t.Helper()
 		log, err := store.ReadFor(t.Context(), "k", []string{"0", "1", "2"})
@@ -352,23 +347,17 @@ func TestWhatAViewOfLogsSays(t *testing.T) {
 	}
 	const unknown, shown, late = projected.Unknown, projected.Projected, projected.Committed
 	want("no log", false, "", unknown, unknown)
-	_, err := stock.Provide(s).Call(t.Context(), "k", postings(0, 1))
-	assert.Must(t, err)
+	mustCall(t, stock.Provide(s).Call, "k", postings(0, 1))
 	want("all shown", false, "", shown, unknown)
-	_, err = stock.Fold.Provide(s).Call(t.Context(), "k", postings(1, 2))
-	assert.Must(t, err)
+	mustCall(t, stock.Fold.Provide(s).Call, "k", postings(1, 2))
 	want("one is late", true, "", shown, late)
-	_, err = stock.Provide(s).Call(t.Context(), "k", postings(2, 3))
-	assert.Must(t, err)
+	mustCall(t, stock.Provide(s).Call, "k", postings(2, 3))
 	want("one is left out", true, "left, left, left", shown, late, shown)
 	assert.Must(t, store.Drop(t.Context(), onShelf.Name))
 	want("a view that nobody has registered", true, "", late, late, late)
 
 	assert.Must(t, store.Register(t.Context(), onShelf.Name))
-	_, err = stock.Provide(s).Resume(t.Context(), "k")
-	if !errors.Is(err, projected.ErrLeftOut) {
-		t.Fatal(err)
-	}
+	assert.MustErrorIs(t, assert.Err(stock.Provide(s).Resume(t.Context(), "k")), projected.ErrLeftOut)
 	log, err := store.ReadFor(t.Context(), "k", []string{"0"})
 	assert.Must(t, err)
 	f.on = each("left", errRow)
@@ -410,12 +399,9 @@ func TestRestore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newShelf(t)
-			_, err := stockOn(view).Provide(s).Call(t.Context(), "k", postings(0, 3))
-			if err == nil {
-				_, err = stock.Fold.Provide(s).Call(t.Context(), "k", postings(3, 4))
-			}
-			log, readErr := s.ReadFor(t.Context(), "k", []string{"1", "2", "3"})
-			assert.Must(t, errors.Join(err, readErr))
+			mustCall(t, stockOn(view).Provide(s).Call, "k", postings(0, 3))
+			s.commitOnly(t, 3, 4)
+			log := assert.Value(s.ReadFor(t.Context(), "k", []string{"1", "2", "3"}))
 			clear(s.rows)
 			s.fail = refuse(func(int) bool { return true })
 			left, err := view.Restore(s, t.Context(), "k", log, []string{"1", "2"})

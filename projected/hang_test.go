@@ -37,15 +37,19 @@ func viewCall(view func(ctx context.Context, key int) error) func(context.Contex
 }
 
 // lanesOf returns a ferry with StallAfter, whose inputs are spread over so many keys. It is closed with the test.
-func lanesOf[O any](t *testing.T, cfg ferry.Config, keys int, call func(context.Context, int, []int) ([]O, error)) *ferry.Ferry[int, int, O] {
+func lanesOf(t *testing.T, cfg ferry.Config, keys int, call func(context.Context, int, []int) ([]viewOutcome, error)) *ferry.Ferry[int, int, viewOutcome] {
 	cfg.StallAfter = cmp.Or(cfg.StallAfter, 250*time.Millisecond)
 	f := ferry.PerKey(cfg, func(input int) int { return input % keys }, call)
+	closeAtEnd(t, f)
+	return f
+}
+
+func closeAtEnd[K comparable, I, O any](t *testing.T, f *ferry.Ferry[K, I, O]) {
 	t.Cleanup(func() {
 		if err := f.Close(context.Background()); err != nil || f.Stats().Detached != 0 {
 			t.Errorf("Close: got %v and %+v, want no error and nothing detached", err, f.Stats())
 		}
 	})
-	return f
 }
 
 // hanging returns a view that blocks until the test ends, or until its context does if it listens.
@@ -191,17 +195,18 @@ func TestHangingViews_WrappedCalls(t *testing.T) {
 	for holding, want := range map[bool]error{false: nil, true: context.DeadlineExceeded} {
 		synctest.Test(t, func(t *testing.T) {
 			call := viewCall(hanging(t, true))
-			f := lanesOf(t, ferry.Config{}, 1, func(ctx context.Context, key int, inputs []int) ([]string, error) {
+			f := ferry.PerKey(ferry.Config{StallAfter: 250 * time.Millisecond}, ident, func(ctx context.Context, _ string, _ []string) ([]outcome, error) {
 				if holding {
 					ctx = schedule.Holding(ctx)
 				}
-				outs, err := call(ctx, key, inputs)
-				return []string{outs[0].Status.String()}, err
+				outs, err := call(ctx, 0, []int{0})
+				return []outcome{{Status: outs[0].Status}}, err
 			})
+			closeAtEnd(t, f)
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
-			if out, err := f.Submit(ctx, 0); !errors.Is(err, want) || err == nil && out != "committed" {
-				t.Errorf("holding %v: got %q, %v, want the error %v", holding, out, err, want)
+			if out, err := f.Submit(ctx, "a"); !errors.Is(err, want) || err == nil && out.Status != projected.Committed {
+				t.Errorf("holding %v: got %+v, %v, want the error %v", holding, out, err, want)
 			}
 		})
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/base/hint"
 	"github.com/goferry/goferry/projected"
-	"github.com/goferry/goferry/schedule"
 )
 
 // jointShelf runs all views of a commit as an engine does, in a transaction that is a list of their names.
@@ -43,10 +42,7 @@ func TestJoinedViewsRunInTheTransactionOfTheCommit(t *testing.T) {
 	s := &jointShelf{shelf: newShelf(t)}
 	assert.Must(t, views.Register(s, t.Context()))
 
-	write := projected.OnLogs(posting.ident,
-		func(sum int, p posting, _ int64) (int, int, int, bool) { return sum + p.Amount, p.Amount, 0, true },
-		func(backends.At[string, int]) int { return 0 },
-		schedule.Recurs(0), views)
+	write := summing(0, views)
 	hinted := hint.With(t.Context(), hint.Commit{Unread: true})
 	assert.Must(t, assert.Err(write.Fold.Provide(s).Call(hinted, "k", postings(0, 1))))
 

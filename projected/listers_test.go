@@ -1,7 +1,6 @@
 package projected_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -266,8 +265,7 @@ func TestSweepersSurvive_WhatHangsIsTold(t *testing.T) {
 			hanging := func(*store, context.Context, string, record) error { <-release; return nil }
 			sweeper := projected.NewSweeper(projected.WholeRecord(commit(0), record.pending, hanging), s, tt.list.of(s))
 			sweeper.Timeout, sweeper.Concurrency = 10*time.Second, 2
-			var log bytes.Buffer
-			sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+			log := logOf(sweeper, slog.LevelInfo)
 			logs := sweeper.OnRound
 			var told notes[time.Duration] // when everything that hangs was reported
 			began := time.Now()

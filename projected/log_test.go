@@ -1,7 +1,6 @@
 package projected_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +25,10 @@ type posting struct {
 
 func (p posting) ident() string { return p.ID }
 
-type ledger = backends.LogStore[string, int, string, int]
+type (
+	ledger = backends.LogStore[string, int, string, int]
+	txLog  = backends.Log[int, string, int]
+)
 
 // bank is a store of logs with the statements that are made of them.
 type bank struct {
@@ -52,14 +54,17 @@ func (b *bank) put(_ context.Context, key string, rows []backends.At[string, int
 	return errs
 }
 
+// summing returns a pipeline that answers a posting with the sum of all amounts, and a replay with -1.
+func summing[R ledger](retries int, view projected.LogView[R, string, string, txLog]) projected.ProjectedWrite[R, *backends.Error, string, posting, string, txLog, int] {
+	step := func(sum int, p posting, _ int64) (int, int, int, bool) {
+		return sum + p.Amount, p.Amount, sum + p.Amount, true
+	}
+	return projected.OnLogs(posting.ident, step, func(backends.At[string, int]) int { return -1 }, schedule.Recurs(retries), view)
+}
+
 var (
 	statement = projected.Tail("statement", (*bank).put)
-	keep      = projected.OnLogs(posting.ident,
-		func(sum int, p posting, _ int64) (int, int, int, bool) {
-			return sum + p.Amount, p.Amount, sum + p.Amount, true
-		},
-		func(at backends.At[string, int]) int { return -1 },
-		schedule.Recurs(5), statement)
+	keep      = summing(5, statement)
 )
 
 func TestTail(t *testing.T) {
@@ -130,9 +135,7 @@ func TestAViewThatIsAheadStaysThere(t *testing.T) {
 		shown = max(shown, version)
 		return nil
 	})
-	write := projected.OnLogs(posting.ident,
-		func(sum int, p posting, _ int64) (int, int, int, bool) { return sum + p.Amount, p.Amount, 0, true },
-		func(backends.At[string, int]) int { return 0 }, schedule.Recurs(0), view)
+	write := summing(0, view)
 	store := memory.NewLogOf[ledger]()
 	slow := overtaken{store, func() error {
 		_, err := write.Provide(&bank{ledger: store}).Call(t.Context(), "acme", []posting{{"2", 4}})
@@ -224,9 +227,8 @@ func TestViewsThatNeedMoreVisits(t *testing.T) {
 			assert.Must(t, both.Register(b, t.Context()))
 			const moreThanAVisitShows = 20_000
 			mustCall(t, keep.Fold.Provide(b).Call, "acme", postings(0, moreThanAVisitShows))
-			var log bytes.Buffer
 			sweeper := projected.NewSweeper(projected.New(keep.Fold, both.Pending, both.Project), b, both.PendingKeys)
-			sweeper.LogTo(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})))
+			log := logOf(sweeper, slog.LevelDebug)
 			stop := sweep(t, sweeper)
 			time.Sleep(10 * time.Second)
 			stop()

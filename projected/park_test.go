@@ -1,7 +1,6 @@
 package projected_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -78,8 +77,7 @@ var hang = projected.New(
 // mustHang commits an input, and returns how far it has come.
 func mustHang(t *testing.T, g *gallery, input string) projected.Status {
 	t.Helper()
-	outcomes, err := hang.Provide(g).Call(t.Context(), "k", []string{input})
-	assert.Must(t, err)
+	outcomes := mustCall(t, hang.Provide(g).Call, "k", []string{input})
 	return outcomes[0].Status
 }
 
@@ -190,10 +188,9 @@ func TestParkingBudget_AnotherWriteComesFirst(t *testing.T) {
 func TestParkingLosesNothing_TriedAgain(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		g := newGallery(always(errFrame))
-		var log bytes.Buffer
 		sweeper := projected.NewSweeper(hang, g, (*gallery).PendingKeys)
 		sweeper.Park.Tries = 3
-		sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+		log := logOf(sweeper, slog.LevelInfo)
 		stop := sweep(t, sweeper)
 		defer stop()
 		want := func(what string, tries, counted int, parked bool) {
@@ -270,13 +267,7 @@ func TestParkingBudget_ParkedEntries(t *testing.T) {
 		}
 		s.failing(refuse)
 		call := stock.Provide(s).Call
-		mustCall := func(from, to int) []projected.Outcome[*backends.Error, int] {
-			t.Helper()
-			outcomes, err := call(t.Context(), "k", postings(from, to))
-			assert.Must(t, err)
-			return outcomes
-		}
-		mustCall(0, 3)
+		mustCall(t, call, "k", postings(0, 3))
 		var rounds notes[projected.Round]
 		sweeper := projected.NewSweeper(stock, s, onShelf.PendingKeys)
 		sweeper.Park = projected.Park{Tries: 4, Age: 5 * time.Second}
@@ -303,12 +294,12 @@ func TestParkingBudget_ParkedEntries(t *testing.T) {
 		}
 		want("refused", 1, 4)
 		before := tries[1]
-		outcomes := mustCall(3, 5)
+		outcomes := mustCall(t, call, "k", postings(3, 5))
 		if outcomes[0].Status != projected.Committed || outcomes[1].Status != projected.Projected {
 			t.Errorf("got %+v, want only the second in the view", outcomes)
 		}
 		want("committed to", 1, 4, 4)
-		if replay := mustCall(1, 2); replay[0].Status != projected.Committed || tries[1] != before {
+		if replay := mustCall(t, call, "k", postings(1, 2)); replay[0].Status != projected.Committed || tries[1] != before {
 			t.Errorf("a replay of what is parked: got %+v after %d tries, want it committed after %d", replay, tries[1], before)
 		}
 		s.failing(healthy)

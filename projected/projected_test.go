@@ -62,10 +62,11 @@ func beforeFirst(op string, do func()) func(string, int) error {
 	}
 }
 
-func mustCall[I, O any](t *testing.T, call func(context.Context, string, []I) ([]O, error), key string, inputs []I) {
+func mustCall[I, O any](t *testing.T, call func(context.Context, string, []I) ([]O, error), key string, inputs []I) []O {
 	t.Helper()
-	_, err := call(t.Context(), key, inputs)
+	outs, err := call(t.Context(), key, inputs)
 	assert.Must(t, err)
+	return outs
 }
 
 func mustResume(t *testing.T, resume func(context.Context, string) (projected.Projection[string], error), key string) {
@@ -314,12 +315,7 @@ func TestCommitDecides_ContextEndsInTheCommit(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	s := newStore()
-	s.on = func(op string, _ int) error {
-		if op == "commit" {
-			cancel()
-		}
-		return nil
-	}
+	s.on = beforeFirst("commit", cancel)
 	got, err := whole(5).Provide(s).Call(ctx, "k", []string{"a"})
 	wantOutcomes(t, got, err, "committed 0: context canceled")
 	wantOps(t, s, "read", "commit")
@@ -543,7 +539,7 @@ func TestBadPartsPanicByName(t *testing.T) {
 		{"pendingKeys is nil", func() { projected.NewSweeper(good, nil, nil) }},
 		{"StateView: put is nil", func() { projected.StateView[ledger]("v", nil) }},
 		{"Tail: put is nil", func() { projected.Tail[ledger]("v", nil) }},
-		{"InTx: show is nil", func() { projected.InTx[int, *txBank]("v", nil) }},
+		{"InTx: show is nil", func() { projected.InTx[int, *shelf]("v", nil) }},
 		{"needs a name", func() { projected.Tail("", (*bank).put) }},
 		{"Await: ProjectedWrite.Find is nil", func() { _, _ = good.Provide(newStore()).Await(t.Context(), "k", "a") }},
 		{"there are no views", func() { projected.Views[ledger, string, string, txLog]() }},

@@ -1,7 +1,6 @@
 package projected_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -40,8 +39,7 @@ func TestHealthyRunIsQuiet(t *testing.T) {
 		plan := faults.Plan{Read: takes, List: takes, Commit: takes, Project: takes}
 		store := &views{faults.View(faults.New(plan), memory.New[string](slices.Clone[[]string]))}
 		sweeper := projected.NewSweeper(write, store, (*views).PendingKeys)
-		var log bytes.Buffer
-		sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+		log := logOf(sweeper, slog.LevelInfo)
 		var raced atomic.Int32
 		logs := sweeper.OnVisit
 		sweeper.OnVisit = func(key string, left projected.Projection[string], err error) {

@@ -14,21 +14,21 @@ import (
 )
 
 type Booking struct {
-	ID    string
-	Cents int
+	ID     string
+	Amount int
 }
 
 func (e Booking) Ident() string { return e.ID }
 
-type Logs = backends.LogStore[string, int, string, Booking]
+type Logs = backends.LogStore[string, int, string, int]
 
 var books = projected.OnLogs(Booking.Ident,
-	func(balance int, e Booking, pos int64) (int, Booking, int64, bool) {
-		return balance + e.Cents, e, pos, true
+	func(balance int, e Booking, pos int64) (int, int, int, bool) {
+		return balance + e.Amount, e.Amount, int(pos), true
 	},
-	func(at backends.At[string, Booking]) int64 { return at.Pos },
+	func(at backends.At[string, int]) int { return int(at.Pos) },
 	schedule.Recurs(5),
-	projected.Tail("statement", func(_ Logs, _ context.Context, account string, rows []backends.At[string, Booking]) []error {
+	projected.Tail("statement", func(_ Logs, _ context.Context, account string, rows []backends.At[string, int]) []error {
 		fmt.Println(account, len(rows), "rows")
 		return make([]error, len(rows))
 	}))

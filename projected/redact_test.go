@@ -124,9 +124,8 @@ func TestLogToKeepsWhatADeveloperMustFix(t *testing.T) {
 
 // logOfVisit returns what a sweeper logs of a visit that has failed with err.
 func logOfVisit(err error) string {
-	var log bytes.Buffer
 	sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
-	sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+	log := logOf(sweeper, slog.LevelInfo)
 
 	sweeper.OnVisit("k", nil, err)
 	return log.String()

@@ -65,12 +65,7 @@ func TestLostRowIsCommitted(t *testing.T) {
 func TestRowsASweeperWroteFirst(t *testing.T) {
 	t.Parallel()
 	s := newStore()
-	s.on = func(op string, n int) error {
-		if op == "missing" && n == 1 {
-			assert.NoError(t, assert.Err(perRow(0).Provide(s).Resume(t.Context(), "k")))
-		}
-		return nil
-	}
+	s.on = beforeFirst("missing", func() { mustResume(t, perRow(0).Provide(s).Resume, "k") })
 	got, err := perRow(1).Provide(s).Call(t.Context(), "k", []string{"a", "b"})
 	wantOutcomes(t, got, err, "projected 0", "projected 1")
 	assert.EqualSlices(t, s.rows["k"], []string{"a", "b"})
@@ -186,13 +181,7 @@ func TestRowRulesSwitchedOff(t *testing.T) {
 func TestEntriesWithoutARowDoNotHoldTheMarker(t *testing.T) {
 	t.Parallel()
 	of := func(r record) seq {
-		return func(yield func(string, string) bool) {
-			for _, id := range r.log {
-				if id != "rowless" && !yield(id, id) {
-					return
-				}
-			}
-		}
+		return rowOf(record{log: slices.DeleteFunc(slices.Clone(r.log), func(id string) bool { return id == "rowless" })})
 	}
 	s := newStore()
 	w := projected.New(commit(0), record.pending, projected.Rows(of, (*store).Missing, (*store).Put, (*store).Clear))
@@ -209,8 +198,7 @@ func TestWrongCountIsADefectThatNeverClears(t *testing.T) {
 		put := func(*store, context.Context, string, []string) []error { return make([]error, n) }
 		s := newStore()
 		w := projected.New(commit(3), record.pending, projected.Rows(rowOf, (*store).Missing, put, (*store).Clear))
-		got, err := w.Provide(s).Call(t.Context(), "k", []string{"a", "b"})
-		assert.Must(t, err)
+		got := mustCall(t, w.Provide(s).Call, "k", []string{"a", "b"})
 		count, ok := errors.AsType[*projected.CountError](got[0].Err)
 		want := fmt.Sprintf(`projected: put "k": returned %d errors for 2 rows`, n)
 		if !ok || count.Got != n || count.Want != 2 || count.FailedKey() != "k" || count.Error() != want || !failure.IsPermanent(count) {

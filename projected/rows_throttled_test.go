@@ -2,7 +2,6 @@ package projected_test
 
 import (
 	"context"
-	"iter"
 	"slices"
 	"strconv"
 	"testing"
@@ -35,15 +34,7 @@ func TestThrottledRowsDoNotKeepARecordGrowing(t *testing.T) {
 func longestRecordBehind(t *testing.T, gate *quotatest.Gate) (longest int) {
 	type idStore = *memory.RowStore[string, []string, string, string]
 
-	rows := func(ids []string) iter.Seq2[string, string] {
-		return func(yield func(string, string) bool) {
-			for _, id := range ids {
-				if !yield(id, id) {
-					return
-				}
-			}
-		}
-	}
+	rows := func(ids []string) seq { return rowOf(record{log: ids}) }
 	add := func(ids []string, id string) ([]string, string, bool) {
 		longest = max(longest, len(ids)+1)
 		return append(slices.Clip(ids), id), id, true

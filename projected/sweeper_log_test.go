@@ -1,7 +1,6 @@
 package projected_test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -16,9 +15,8 @@ import (
 
 func TestLogToLogsTwentyFailuresInEachMinuteAndCountsTheRest(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		var log bytes.Buffer
 		sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
-		sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+		log := logOf(sweeper, slog.LevelInfo)
 
 		for range 2 {
 			log.Reset()
@@ -36,9 +34,8 @@ func TestLogToLogsTwentyFailuresInEachMinuteAndCountsTheRest(t *testing.T) {
 }
 
 func TestLogToGivesAFewDistinctCauses(t *testing.T) {
-	var log bytes.Buffer
 	sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
-	sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+	log := logOf(sweeper, slog.LevelInfo)
 
 	left := projected.Projection[string]{strings.Repeat("y", 5000): errors.New(strings.Repeat("long", 5000))}
 	for n := range 997 {
@@ -53,9 +50,8 @@ func TestLogToGivesAFewDistinctCauses(t *testing.T) {
 
 func TestLogToWarnsOfEntriesThatStayPending(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		var log bytes.Buffer
 		sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
-		sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+		log := logOf(sweeper, slog.LevelInfo)
 
 		// warningsAfter waits, and has visits leave ids pending in each of 30 keys.
 		warningsAfter := func(wait time.Duration, ids ...string) int {
@@ -93,9 +89,8 @@ func TestLogToSaysWhereAFunctionHasPanicked(t *testing.T) {
 		panic("bug")
 	}()
 
-	var log bytes.Buffer
 	sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
-	sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+	log := logOf(sweeper, slog.LevelInfo)
 
 	sweeper.OnVisit("k", nil, panicked)
 	sweeper.OnVisit("k", nil, errors.Join(projected.ErrParked, panicked))

@@ -41,6 +41,13 @@ func sweep[K comparable](t *testing.T, s *projected.Sweeper[K, string]) (stop fu
 	return stop
 }
 
+// logOf makes s log from this level on, and returns the log.
+func logOf(s *projected.Sweeper[string, string], level slog.Level) *bytes.Buffer {
+	var log bytes.Buffer
+	s.LogTo(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: level})))
+	return &log
+}
+
 // notes collects what hooks are told. The test may read it at the same time.
 type notes[T any] struct {
 	mu  sync.Mutex
@@ -601,10 +608,9 @@ func TestLostRaceIsNoFailure(t *testing.T) {
 			}
 			return nil
 		}
-		var log bytes.Buffer
 		sweeper := projected.NewSweeper(whole(0), s, (*store).PendingKeys)
 		sweeper.MinBackoff, sweeper.MaxBackoff = time.Hour, time.Hour
-		sweeper.LogTo(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})))
+		log := logOf(sweeper, slog.LevelDebug)
 		stop := sweep(t, sweeper)
 		time.Sleep(3500 * time.Millisecond)
 		stop()
@@ -686,9 +692,8 @@ func TestTheEndIsQuiet(t *testing.T) {
 				}
 			}
 		}
-		var log bytes.Buffer
 		sweeper := projected.NewSweeper(projected.WholeRecord(commit(0), record.pending, hanging), s, list)
-		sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+		log := logOf(sweeper, slog.LevelInfo)
 		stop := sweep(t, sweeper)
 		time.Sleep(time.Second)
 		stop()
@@ -746,16 +751,9 @@ func TestLogTo(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		s := newStore()
 		s.add("k", "a")
-		s.on = func(op string, n int) error {
-			switch fmt.Sprint(op, " ", n) {
-			case "list 1", "put a 1", "read 2":
-				return refused
-			}
-			return nil
-		}
-		var out bytes.Buffer
+		s.on = script(refused, "list 1", "put a 1", "read 2")
 		sweeper := projected.NewSweeper(perRow(0), s, (*store).PendingKeys)
-		sweeper.LogTo(slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
+		out := logOf(sweeper, slog.LevelDebug)
 		stop := sweep(t, sweeper)
 		time.Sleep(10 * time.Second)
 		stop()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -30,6 +29,10 @@ type shelf struct {
 	fail func(row backends.At[string, int]) error // guarded by mu
 	// whole says that a put writes all of its rows or none, as one statement does.
 	whole bool
+
+	transactions []string      // guarded by mu; "commit" or "move" for each that has begun
+	added        []int64       // guarded by mu; the places of the rows that transactions have added, in order
+	rowTakes     time.Duration // in a transaction
 }
 
 func (s *shelf) put(_ context.Context, _ string, rows []backends.At[string, int]) []error {
@@ -53,7 +56,11 @@ func (s *shelf) put(_ context.Context, _ string, rows []backends.At[string, int]
 }
 
 // within runs view in a transaction, which adds rows if do succeeds.
-func (s *shelf) within(ctx context.Context, view backends.TxView, do func() error) error {
+func (s *shelf) within(ctx context.Context, op string, view backends.TxView, do func() error) error {
+	s.mu.Lock()
+	s.transactions = append(s.transactions, op)
+	s.mu.Unlock()
+
 	var added []int64
 	if err := view.Write(ctx, backends.TxArgs{Tx: &added}); err != nil {
 		return &backends.Error{Op: "write", Class: backends.ErrRefused, Err: err}
@@ -63,6 +70,7 @@ func (s *shelf) within(ctx context.Context, view backends.TxView, do func() erro
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.added = append(s.added, added...)
 	for _, pos := range added {
 		s.rows[pos]++
 	}
@@ -70,7 +78,7 @@ func (s *shelf) within(ctx context.Context, view backends.TxView, do func() erro
 }
 
 func (s *shelf) CommitWith(ctx context.Context, key string, read, next txLog, views []backends.TxView) (stored txLog, err error) {
-	err = s.within(ctx, views[0], func() error {
+	err = s.within(ctx, "commit", views[0], func() error {
 		if stored, err = s.Commit(ctx, key, read, next); err != nil {
 			return err
 		}
@@ -83,14 +91,20 @@ func (s *shelf) CommitWith(ctx context.Context, key string, read, next txLog, vi
 }
 
 func (s *shelf) MoveWith(ctx context.Context, key string, read backends.Mark, next backends.Move, view backends.TxView) (moved backends.Mark, err error) {
-	err = s.within(ctx, view, func() error {
+	err = s.within(ctx, "move", view, func() error {
 		moved, err = s.Move(ctx, key, read, next)
 		return err
 	})
 	return moved, err
 }
 
-func (s *shelf) show(_ context.Context, tx *[]int64, _ string, rows []backends.At[string, int]) error {
+func (s *shelf) show(ctx context.Context, tx *[]int64, _ string, rows []backends.At[string, int]) error {
+	if s.rowTakes > 0 {
+		if err := schedule.Sleep(ctx, s.rowTakes*time.Duration(len(rows))); err != nil {
+			return err
+		}
+	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, row := range rows {
@@ -117,10 +131,7 @@ var (
 )
 
 func stockOn(view projected.LogView[*shelf, string, string, txLog]) projected.ProjectedWrite[*shelf, *backends.Error, string, posting, string, txLog, int] {
-	return projected.OnLogs(posting.ident,
-		func(sum int, p posting, _ int64) (int, int, int, bool) { return sum + p.Amount, p.Amount, 0, true },
-		func(backends.At[string, int]) int { return 0 },
-		schedule.Recurs(2), view)
+	return summing(2, view)
 }
 
 func newShelf(t *testing.T) *shelf {
@@ -251,8 +262,7 @@ func TestOutcomesOfRowsLeftOut(t *testing.T) {
 	s.fail = refuse(func(n int) bool { return n == 1 })
 	want := func(inputs []posting, cause error) {
 		t.Helper()
-		outcomes, err := stock.Provide(s).Call(t.Context(), "k", inputs)
-		assert.Must(t, err)
+		outcomes := mustCall(t, stock.Provide(s).Call, "k", inputs)
 		for i, o := range outcomes {
 			status, why := projected.Projected, error(nil)
 			if inputs[i].Amount == 1 {
@@ -389,24 +399,10 @@ func TestStoppedInPace(t *testing.T) {
 func TestWrongCountOfATail(t *testing.T) {
 	t.Parallel()
 	view := projected.Tail("shelf", func(*shelf, context.Context, string, []backends.At[string, int]) []error { return nil })
-	outcomes, err := stockOn(view).Provide(newShelf(t)).Call(t.Context(), "k", postings(0, 2))
-	assert.Must(t, err)
+	outcomes := mustCall(t, stockOn(view).Provide(newShelf(t)).Call, "k", postings(0, 2))
 	if count, ok := errors.AsType[*projected.CountError](outcomes[0].Err); !ok || *count != (projected.CountError{Key: "k", Got: 0, Want: 2}) {
 		t.Errorf("got %v, %v, want the count", outcomes[0].Status, outcomes[0].Err)
 	}
-}
-
-// outrun is a shelf whose entries are shown by somebody else and trimmed when they are first
-// asked for.
-type outrun struct {
-	*shelf
-	once sync.Once
-	trim func()
-}
-
-func (o *outrun) Entries(ctx context.Context, key string, from, to int64) iter.Seq2[backends.At[string, int], error] {
-	o.once.Do(o.trim)
-	return o.shelf.Entries(ctx, key, from, to)
 }
 
 // Law ConcurrentRecovery: who comes too late finds the log deleted, and has lost a race.
@@ -438,16 +434,14 @@ func TestOvertakenByATrim(t *testing.T) {
 	t.Parallel()
 	s := newShelf(t)
 	mustCall(t, stock.Fold.Provide(s).Call, "k", postings(0, 5))
-	view := projected.Tail("shelf", func(o *outrun, ctx context.Context, key string, rows []backends.At[string, int]) []error {
-		return o.put(ctx, key, rows)
-	})
-	late := &outrun{shelf: s, trim: func() {
+	late := s.makeFrail()
+	late.on = beforeFirst("entries", func() {
 		_, err := stock.Provide(s).Resume(t.Context(), "k")
-		first, trimErr := s.ledger.(*memory.LogStore[string, int, string, int]).Trim(t.Context(), "k", 5)
+		first, trimErr := late.ledger.(*memory.LogStore[string, int, string, int]).Trim(t.Context(), "k", 5)
 		if err := errors.Join(err, trimErr); err != nil || first != 4 {
 			t.Errorf("got a log from %d, %v, want all but the last trimmed", first, err)
 		}
-	}}
+	})
 	write := projected.OnLogs(posting.ident,
 		func(sum int, p posting, _ int64) (int, int, int, bool) { return sum + p.Amount, p.Amount, 0, true },
 		func(at backends.At[string, int]) int {
@@ -456,7 +450,7 @@ func TestOvertakenByATrim(t *testing.T) {
 			}
 			return 0
 		},
-		schedule.Recurs(2), view).Provide(late)
+		schedule.Recurs(2), onShelf).Provide(s)
 	for _, want := range []int{0, -1} {
 		got, err := write.Call(t.Context(), "k", postings(0, 1))
 		if err != nil || got[0].Status != projected.Projected || got[0].Result != want {
@@ -465,38 +459,15 @@ func TestOvertakenByATrim(t *testing.T) {
 	}
 }
 
-// faultyShelf is a shelf whose reads of entries, or whose checkpoint updates, fail with these errors.
-type faultyShelf struct {
-	*shelf
-	entriesErr, moveErr error
-}
-
-func (f *faultyShelf) Entries(ctx context.Context, key string, from, to int64) iter.Seq2[backends.At[string, int], error] {
-	if f.entriesErr == nil {
-		return f.shelf.Entries(ctx, key, from, to)
-	}
-	return func(yield func(backends.At[string, int], error) bool) {
-		yield(backends.At[string, int]{}, f.entriesErr)
-	}
-}
-
-func (f *faultyShelf) Move(ctx context.Context, key string, read backends.Mark, next backends.Move) (backends.Mark, error) {
-	if f.moveErr == nil {
-		return f.shelf.Move(ctx, key, read, next)
-	}
-	return backends.Mark{}, f.moveErr
-}
-
 func TestTheRetryOfASkippedEntryReportsAFailureOfTheStore(t *testing.T) {
 	t.Parallel()
-	view := projected.Tail("shelf", (*faultyShelf).put)
 	tests := map[string]struct {
-		store faultyShelf
-		rows  func(backends.At[string, int]) error
+		op   string
+		rows func(backends.At[string, int]) error
 	}{
-		"reading the entry":  {faultyShelf{entriesErr: refused}, healthy},
-		"saving its success": {faultyShelf{moveErr: refused}, healthy},
-		"saving its failure": {faultyShelf{moveErr: refused}, refuse(func(int) bool { return true })},
+		"reading the entry":  {"entries", healthy},
+		"saving its success": {"move", healthy},
+		"saving its failure": {"move", refuse(func(int) bool { return true })},
 	}
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -508,10 +479,8 @@ func TestTheRetryOfASkippedEntryReportsAFailureOfTheStore(t *testing.T) {
 			log, err := s.Read(t.Context(), "k")
 			assert.Must(t, err)
 
-			tt.store.shelf = s
-			_, err = view.Project(&tt.store, t.Context(), "k", log)
-
-			assert.ErrorIs(t, err, refused)
+			s.makeFrail().on = each(tt.op, refused)
+			assert.ErrorIs(t, assert.Err(onShelf.Project(s, t.Context(), "k", log)), refused)
 		})
 	}
 }
