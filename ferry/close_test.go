@@ -37,9 +37,7 @@ func TestGracefulClose_Drains(t *testing.T) {
 		for _, tk := range tickets {
 			tk.wantAnswer(t)
 		}
-		if err := wait(); err != nil {
-			t.Errorf("Close: got %v, want nil", err)
-		}
+		assert.NoError(t, wait())
 		p.submit("a3").wantNotSent(t, ferry.ErrClosed)
 		p.wantLog("a1", "b1", "a2")
 	})
@@ -81,9 +79,7 @@ func TestGracefulClose_AfterItsContextEnds(t *testing.T) {
 		committed.wantAnswer(t)
 		p.finish("b", func() ([]string, error) { return nil, errBoom })
 		failed.wantUnknown(t, errBoom)
-		if err := wait(); !errors.Is(err, context.Canceled) {
-			t.Errorf("Close: got %v, want its context's error", err)
-		}
+		assert.ErrorIs(t, wait(), context.Canceled)
 		p.wantLog("a1", "b1")
 	})
 }
@@ -108,9 +104,7 @@ func TestGracefulClose_ACallStillOutAfterItsGrace(t *testing.T) {
 		pass(1)
 		stuck.wantUnknown(t, ferry.ErrStillOut)
 		queued.wantNotSent(t, ferry.ErrClosed)
-		if err := wait(); !errors.Is(err, context.Canceled) {
-			t.Errorf("Close: got %v, want its context's error", err)
-		}
+		assert.ErrorIs(t, wait(), context.Canceled)
 		synctest.Wait()
 		if got := goroutines(aWorker); got != 1 {
 			t.Errorf("goroutines: got %d, want only that of the call", got)
@@ -121,9 +115,7 @@ func TestGracefulClose_ACallStillOutAfterItsGrace(t *testing.T) {
 		again, cancelAgain := p.closing()
 		defer cancelAgain()
 		p.land("a")
-		if err := again(); err != nil {
-			t.Errorf("second Close: got %v, want nil", err)
-		}
+		assert.NoError(t, again())
 		synctest.Wait()
 		assert.Equal(t, goroutines(aWorker), 0)
 		p.wantLog("b1", "c1", "d1", "a1", "b2")
@@ -140,9 +132,7 @@ func TestGracefulClose_AnUnlimitedGraceWaitsForTheCall(t *testing.T) {
 		tk.wantPending(t)
 		p.land("a")
 		tk.wantAnswer(t)
-		if err := wait(); !errors.Is(err, context.Canceled) {
-			t.Errorf("Close: got %v, want its context's error", err)
-		}
+		assert.ErrorIs(t, wait(), context.Canceled)
 	})
 }
 
@@ -159,9 +149,7 @@ func TestGracefulClose_TwiceAndAtOnce(t *testing.T) {
 		wantEnded(t, p.trip("a").ctx, context.Canceled)
 		pass(time.Second)
 		for _, wait := range []func() error{second, third} {
-			if err := wait(); !errors.Is(err, context.Canceled) {
-				t.Errorf("Close: got %v, want its context's error", err)
-			}
+			assert.ErrorIs(t, wait(), context.Canceled)
 		}
 		tk.wantUnknown(t, ferry.ErrStillOut)
 		p.land("a")
@@ -169,9 +157,7 @@ func TestGracefulClose_TwiceAndAtOnce(t *testing.T) {
 			t.Errorf("the Close that went on waiting: got %v, want nil", err)
 		}
 		for range 3 {
-			if err := p.Close(context.Background()); err != nil {
-				t.Errorf("Close again: got %v, want nil", err)
-			}
+			assert.NoError(t, p.Close(context.Background()))
 		}
 	})
 }
@@ -197,9 +183,7 @@ func TestGracefulClose_WithAnEndedContextGivesUpAtOnce(t *testing.T) {
 		flying := p.submit("a1")
 		queued, waiting := p.submit("a2"), p.submit("a3")
 		start := time.Now()
-		if err := p.Close(ended()); !errors.Is(err, context.Canceled) {
-			t.Errorf("Close: got %v, want its context's error", err)
-		}
+		assert.ErrorIs(t, p.Close(ended()), context.Canceled)
 		if waited := time.Since(start); waited != time.Second {
 			t.Errorf("waited %v, want the grace", waited)
 		}
@@ -223,9 +207,7 @@ func TestGracefulClose_CallersMayLeaveDuringClose(t *testing.T) {
 		flying.cancel()
 		flying.wantUnknown(t, context.Canceled)
 		p.land("a")
-		if err := wait(); err != nil {
-			t.Errorf("Close: got %v, want nil", err)
-		}
+		assert.NoError(t, wait())
 	})
 }
 

@@ -38,9 +38,7 @@ func TestBatchDeadline_TheCallHasTheValuesOfTheFirstCallerStillWaiting(t *testin
 		if got := ferry.Callers(ctx); len(got) != 0 {
 			t.Errorf("callers after their answers: got %d, want none", len(got))
 		}
-		if got := ctx.Value(tag{}); got != "two" {
-			t.Errorf("value after the call: got %v, want two", got)
-		}
+		assert.Equal(t, ctx.Value(tag{}), "two")
 	})
 }
 
@@ -228,9 +226,7 @@ func TestBatchDeadline_WithoutBatchTimeoutACallHasNoDeadline(t *testing.T) {
 		}
 		for range 2 { // Err has to be right whether or not somebody has called Done.
 			pass(1e6 * time.Hour)
-			if err := ctx.Err(); err != nil {
-				t.Errorf("Err: got %v, want nil", err)
-			}
+			assert.NoError(t, ctx.Err())
 			ctx.Done()
 		}
 		tk.wantPending(t)
@@ -265,9 +261,7 @@ func TestBatchDeadline_DerivedContexts(t *testing.T) {
 			t.Error("AfterFunc: could not be stopped")
 		}
 		pass(time.Second)
-		if got := goroutines(aContextWatcher); got != 0 {
-			t.Errorf("goroutines that watch the context: got %d, want none", got)
-		}
+		assert.Equal(t, goroutines(aContextWatcher), 0)
 		p.land("a")
 		for _, ctx := range ctxs {
 			if !errors.Is(ctx.Err(), context.Canceled) || !errors.Is(context.Cause(ctx), context.Canceled) {

@@ -131,9 +131,7 @@ func TestContainedPanics_OneInTheObserverChangesNothing(t *testing.T) {
 		wantBound(t, p.submit("c1").err(), ferry.MaxQueued)
 		p.landAll()
 		tk.wantAnswer(t)
-		if got := told.Load(); got != 5 {
-			t.Errorf("told %d times, want 5", got)
-		}
+		assert.Equal(t, told.Load(), 5)
 	})
 }
 

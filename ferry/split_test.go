@@ -132,9 +132,7 @@ func TestPoisonIsolation_AClosedFerrySendsNoParts(t *testing.T) {
 		p.finish("a", func() ([]string, error) { return nil, &divisible{-1} })
 		one.wantError(t, ferry.ErrClosed, true)
 		two.wantError(t, ferry.ErrClosed, true)
-		if err := wait(); !errors.Is(err, context.Canceled) {
-			t.Errorf("Close: got %v, want its context's error", err)
-		}
+		assert.ErrorIs(t, wait(), context.Canceled)
 	})
 }
 

@@ -135,9 +135,7 @@ func TestShrinkingBatches_GrowAgainAfterATimeout(t *testing.T) {
 			var callers sync.WaitGroup
 			for i := range 256 {
 				callers.Go(func() {
-					if _, err := schedule.Retry(t.Context(), retry, func(ctx context.Context) (int, error) { return f.Submit(ctx, i) }); err != nil {
-						t.Error(err)
-					}
+					assert.NoError(t, assert.Err(schedule.Retry(t.Context(), retry, func(ctx context.Context) (int, error) { return f.Submit(ctx, i) })))
 				})
 			}
 			callers.Wait()

@@ -122,6 +122,13 @@ func wantError(t *testing.T, err error, attempts int, phase fold.Phase, unknown 
 	}
 }
 
+// wantAnswers checks the results of a call that must have succeeded.
+func wantAnswers(t *testing.T, got []string, err error, want ...string) {
+	t.Helper()
+	assert.NoError(t, err)
+	assert.EqualSlices(t, got, want)
+}
+
 func wantOps(t *testing.T, s *store, ops ...string) {
 	t.Helper()
 	assert.EqualSlices(t, s.ops, ops)
@@ -131,9 +138,7 @@ func TestMinimalIO_UndisturbedCallIsOneReadAndOneWrite(t *testing.T) {
 	t.Parallel()
 	s := &store{}
 	got, err := call(t, s, 3, "a", "b")
-	if want := []string{"a at 0", "b at 1"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %q, %v, want %q", got, err, want)
-	}
+	wantAnswers(t, got, err, "a at 0", "b at 1")
 	wantOps(t, s, "read", "write")
 	assert.EqualSlices(t, s.keys, []string{"k", "k"})
 }
@@ -142,9 +147,7 @@ func TestMinimalIO_NothingChangedIsNotWritten(t *testing.T) {
 	t.Parallel()
 	s := &store{record: record{1, []string{"a"}}}
 	got, err := call(t, s, 3, "a", "bad", "a")
-	if want := []string{"a was at 0", "rejected", "a was at 0"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %q, %v, want %q", got, err, want)
-	}
+	wantAnswers(t, got, err, "a was at 0", "rejected", "a was at 0")
 	wantOps(t, s, "read")
 }
 
@@ -169,9 +172,7 @@ func TestCompareAndSwap_ConflictFoldsAgain(t *testing.T) {
 		return nil
 	}
 	got, err := call(t, s, 1, "a", "b")
-	if want := []string{"a at 1", "b at 2"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %q, %v, want %q", got, err, want)
-	}
+	wantAnswers(t, got, err, "a at 1", "b at 2")
 	assert.EqualSlices(t, s.record.log, []string{"x", "a", "b"})
 }
 
@@ -179,16 +180,9 @@ func TestCompareAndSwap_ConflictFoldsAgain(t *testing.T) {
 // them, and does not apply them again.
 func TestCompareAndSwap_LostAnswerIsFound(t *testing.T) {
 	t.Parallel()
-	s := &store{onWrite: func(n int) error {
-		if n == 1 {
-			return lost
-		}
-		return nil
-	}}
+	s := &store{onWrite: inTurn([]error{lost})}
 	got, err := call(t, s, 1, "a", "b")
-	if want := []string{"a was at 0", "b was at 1"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %q, %v, want %q", got, err, want)
-	}
+	wantAnswers(t, got, err, "a was at 0", "b was at 1")
 	wantOps(t, s, "read", "write", "read")
 	assert.EqualSlices(t, s.record.log, []string{"a", "b"})
 }
@@ -228,9 +222,7 @@ func TestPositionalResults_EachInputGetsItsOwn(t *testing.T) {
 	t.Parallel()
 	s := &store{}
 	got, err := call(t, s, 0, "bad", "a", "a", "bad", "b")
-	if want := []string{"rejected", "a at 0", "a was at 0", "rejected", "b at 1"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %q, %v, want %q", got, err, want)
-	}
+	wantAnswers(t, got, err, "rejected", "a at 0", "a was at 0", "rejected", "b at 1")
 	assert.EqualSlices(t, s.record.log, []string{"a", "b"})
 }
 
@@ -451,12 +443,7 @@ func TestPanicIsNoTypedFailure(t *testing.T) {
 
 func TestEveryErrorIsTypedWithErrorAsE(t *testing.T) {
 	t.Parallel()
-	s := &store{onWrite: func(n int) error {
-		if n < 3 {
-			return errDefect
-		}
-		return nil
-	}}
+	s := &store{onWrite: inTurn([]error{errDefect, errDefect})}
 	w := fold.New[error](ident, (*store).Read, step, (*store).Write, schedule.Recurs(2))
 	assert.NoError(t, assert.Err(w.Provide(s).Call(t.Context(), "k", []string{"a"})))
 }
@@ -517,9 +504,7 @@ func TestCancelledContext(t *testing.T) {
 		t.Parallel()
 		ctx, cancel := context.WithCancel(t.Context())
 		s := &store{record: record{1, []string{"a"}}, onRead: func(int) error { cancel(); return nil }}
-		if _, err := write(3).Provide(s).Call(ctx, "k", []string{"a"}); err != nil {
-			t.Errorf("got %v: nothing was left to do", err)
-		}
+		assert.NoError(t, assert.Err(write(3).Provide(s).Call(ctx, "k", []string{"a"}))) // Nothing was left to do.
 	})
 	t.Run("during a write that succeeds", func(t *testing.T) {
 		t.Parallel()

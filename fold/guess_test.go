@@ -57,8 +57,7 @@ func TestACallWithoutAGuessReadsFirst(t *testing.T) {
 
 	outs, err := f.Provide(s).Call(t.Context(), "k", []string{"b"})
 
-	assert.NoError(t, err)
-	assert.EqualSlices(t, outs, []string{"b at 1"})
+	wantAnswers(t, outs, err, "b at 1")
 	wantOps(t, s, "read", "write")
 }
 
@@ -71,8 +70,7 @@ func TestARetryDoesNotGuess(t *testing.T) {
 
 	outs, err := f.Provide(s).Call(t.Context(), "k", []string{"a"})
 
-	assert.NoError(t, err)
-	assert.EqualSlices(t, outs, []string{"a was at 0"})
+	wantAnswers(t, outs, err, "a was at 0")
 	wantOps(t, s, "write", "read")
 }
 

@@ -166,9 +166,7 @@ func TestCommitDecides_FailuresOfALogStore(t *testing.T) {
 				f.on = nil
 				s.failing(healthy)
 				time.Sleep(time.Hour)
-				if _, err := write.Provide(s).Resume(t.Context(), "k"); err != nil {
-					t.Errorf("when all is well again: got %v", err)
-				}
+				assert.NoError(t, assert.Err(write.Provide(s).Resume(t.Context(), "k")))
 				if mark := markOf(t, store, s); mark.Shown < 3 || mark.Behind {
 					t.Errorf("when all is well again: got %+v, want all shown", mark)
 				}

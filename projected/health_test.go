@@ -36,9 +36,7 @@ func TestHealth(t *testing.T) {
 			t.Errorf("pending for longer: got %v, want what is late", err)
 		}
 		mustResume(t, keep.Provide(b).Resume, "k")
-		if err := check(t.Context()); err != nil {
-			t.Errorf("finished: got %v, want health", err)
-		}
+		assert.NoError(t, check(t.Context()))
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := check(ended); !errors.Is(err, context.Canceled) {
@@ -110,9 +108,7 @@ func TestLiveIgnoresOutages(t *testing.T) {
 					tt.wait(ctx)
 					return func(yield func(string, error) bool) { yield("", errors.New("down")) }
 				})
-				if err := sweeper.Live(); !errors.Is(err, projected.ErrNotSweeping) {
-					t.Errorf("before Run: got %v, want ErrNotSweeping", err)
-				}
+				assert.ErrorIs(t, sweeper.Live(), projected.ErrNotSweeping)
 				sweep(t, sweeper)
 				time.Sleep(14 * time.Minute)
 				if live, health := sweeper.Live(), sweeper.Health(); (live == nil) != tt.live || health == nil {

@@ -2,7 +2,6 @@ package projected_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -225,9 +224,7 @@ func TestEndedContextListsNothing(t *testing.T) {
 	s.add("k", "a")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := projected.NewSweeper(whole(0), s, (*store).PendingKeys).Run(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
-	}
+	assert.ErrorIs(t, projected.NewSweeper(whole(0), s, (*store).PendingKeys).Run(ctx), context.Canceled)
 	wantOps(t, s)
 }
 

@@ -164,9 +164,7 @@ func TestCommitDecides_AProjectionThatDoesNotReturn(t *testing.T) {
 				}
 			}
 			close(back)
-			if err := f.Close(t.Context()); err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, f.Close(t.Context()))
 		})
 	}
 }

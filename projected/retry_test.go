@@ -9,15 +9,14 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends/memory"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
 
 func requestRetry(t *testing.T, store ledger, key string) {
 	t.Helper()
-	if err := store.(*memory.LogStore[string, int, string, int]).Retry(t.Context(), key, "shelf"); err != nil {
-		t.Fatal(err)
-	}
+	assert.Must(t, store.(*memory.LogStore[string, int, string, int]).Retry(t.Context(), key, "shelf"))
 }
 
 // hourly returns a sweeper that scans every second, and backs off for at least half an hour.
@@ -67,9 +66,7 @@ func TestBlockedKeysArePolledInTurn(t *testing.T) {
 		synctest.Wait()
 		store.reads.Store(0)
 		pass(10 * time.Second)
-		if got := store.reads.Load(); got != 80 {
-			t.Errorf("got %d reads in 10 rounds, want 80", got)
-		}
+		assert.Equal(t, store.reads.Load(), 80)
 		s.failing(healthy)
 		requestRetry(t, store.ledger, "k")
 		s.wantAfter(t, 10*time.Second, 1, "")

@@ -32,9 +32,7 @@ func sweep[K comparable](t *testing.T, s *projected.Sweeper[K, string]) (stop fu
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
-		if err := s.Run(ctx); !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v from Run, want a cancelled context", err)
-		}
+		assert.ErrorIs(t, s.Run(ctx), context.Canceled)
 	})
 	stop = func() { cancel(); running.Wait() }
 	t.Cleanup(stop)
@@ -180,9 +178,7 @@ func TestNoStarvedKeys_BackOff(t *testing.T) {
 		s.add("k", "b") // It was done and is pending again, so its back-off begins from the shortest.
 		before := len(visited.list())
 		pass(time.Second)
-		if got := len(visited.list()) - before; got != 1 {
-			t.Errorf("got %d visits in the round after it was done, want 1", got)
-		}
+		assert.Equal(t, len(visited.list())-before, 1)
 	})
 }
 
