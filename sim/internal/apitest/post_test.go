@@ -323,6 +323,9 @@ func TestSpoiledPosts(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.spoiled, func(t *testing.T) {
+			if tt.spoiled == "clings" && testing.Short() {
+				t.Skip("slow: the kit waits 15 s for calls to succeed again")
+			}
 			t.Parallel()
 			mustGoRed(t, "TestPost", tt.part, tt.law, spoiledPost+"="+tt.spoiled)
 		})
