@@ -79,10 +79,7 @@ func TestObserverIsToldHowACallEnded(t *testing.T) {
 		p.submit("a1")
 		p.finish("a", func() ([]string, error) { panic("boom") })
 		p.submit("a2")
-		p.finish("a", func() ([]string, error) {
-			runtime.Goexit()
-			return nil, nil
-		})
+		p.finish("a", exitGoroutine)
 		p.submit("a3")
 		p.finish("a", func() ([]string, error) { return nil, nil })
 		if len(ends) != 3 {
@@ -134,9 +131,7 @@ func TestContainedPanics_OneInTheObserverChangesNothing(t *testing.T) {
 		wantBound(t, p.submit("c1").err(), ferry.MaxQueued)
 		p.landAll()
 		tk.wantAnswer(t)
-		if got := told.Load(); got != 5 {
-			t.Errorf("told %d times, want 5", got)
-		}
+		assert.Equal(t, told.Load(), 5)
 	})
 }
 

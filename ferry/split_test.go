@@ -51,11 +51,7 @@ func TestPoisonIsolation_ABadInputFailsAlone(t *testing.T) {
 				log = append(log, places...)
 				return places, nil
 			})
-			numbers := make([]int, len(inputs))
-			for i := range numbers {
-				numbers[i] = i
-			}
-			outs, errs := f.SubmitAll(context.Background(), numbers)
+			outs, errs := f.SubmitAll(context.Background(), upTo(len(inputs)))
 			assert.Must(t, f.Close(context.Background()))
 			var want []int
 			bad := 0
@@ -136,9 +132,7 @@ func TestPoisonIsolation_AClosedFerrySendsNoParts(t *testing.T) {
 		p.finish("a", func() ([]string, error) { return nil, &divisible{-1} })
 		one.wantError(t, ferry.ErrClosed, true)
 		two.wantError(t, ferry.ErrClosed, true)
-		if err := wait(); !errors.Is(err, context.Canceled) {
-			t.Errorf("Close: got %v, want its context's error", err)
-		}
+		assert.ErrorIs(t, wait(), context.Canceled)
 	})
 }
 

@@ -1,9 +1,7 @@
 package projected_test
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"log/slog"
@@ -226,9 +224,7 @@ func TestEndedContextListsNothing(t *testing.T) {
 	s.add("k", "a")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := projected.NewSweeper(whole(0), s, (*store).PendingKeys).Run(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
-	}
+	assert.ErrorIs(t, projected.NewSweeper(whole(0), s, (*store).PendingKeys).Run(ctx), context.Canceled)
 	wantOps(t, s)
 }
 
@@ -266,8 +262,7 @@ func TestSweepersSurvive_WhatHangsIsTold(t *testing.T) {
 			hanging := func(*store, context.Context, string, record) error { <-release; return nil }
 			sweeper := projected.NewSweeper(projected.WholeRecord(commit(0), record.pending, hanging), s, tt.list.of(s))
 			sweeper.Timeout, sweeper.Concurrency = 10*time.Second, 2
-			var log bytes.Buffer
-			sweeper.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+			log := logOf(sweeper, slog.LevelInfo)
 			logs := sweeper.OnRound
 			var told notes[time.Duration] // when everything that hangs was reported
 			began := time.Now()
