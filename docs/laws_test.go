@@ -1,6 +1,7 @@
 package docs_test
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,8 +21,7 @@ var (
 	commentOrTest = regexp.MustCompile(`(?m)// .*(\n\t*// .*)*|^func Test\w+`)
 )
 
-// Each law that is cited anywhere is on the page. That each has a test and a mutant is checked
-// where they are listed, in the package mutants.
+// Each law that is cited anywhere is on the page, and each law of the page has a test.
 func TestLaws(t *testing.T) {
 	t.Parallel()
 	defined := map[string]bool{}
@@ -32,12 +32,16 @@ func TestLaws(t *testing.T) {
 		defined[law] = true
 	}
 
+	untested := maps.Clone(defined)
 	for _, file := range files(t, ".go", ".md") {
 		text := read(t, file)
 		if strings.HasSuffix(file, ".go") {
 			text = strings.Join(commentOrTest.FindAllString(text, -1), "\n\n")
 		}
 		for _, law := range citedLaws(text) {
+			if strings.HasSuffix(file, "_test.go") {
+				delete(untested, law)
+			}
 			if !defined[law] {
 				t.Errorf("%s cites the law %s, which laws.md does not have", file, law)
 			}
@@ -45,6 +49,10 @@ func TestLaws(t *testing.T) {
 		for _, number := range lawNumber.FindAllString(text, -1) {
 			t.Errorf("%s has %s: cite a law by its name in laws.md", file, number)
 		}
+	}
+
+	for law := range untested {
+		t.Errorf("no test cites the law %s", law)
 	}
 }
 

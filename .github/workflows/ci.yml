@@ -16,6 +16,6 @@ jobs:
   check:
     uses: ./.github/workflows/checks.yml
     with:
-      # A correct pull request can leave pins and mutants stale. A maintainer updates them on the main branch.
+      # A correct pull request can leave pins stale. A maintainer updates them on the main branch.
       kinds: first check background ${{ github.event_name == 'push' && 'main' || '' }}
       seed: "1" # A change must pass or fail for its own sake.

@@ -13,7 +13,7 @@ jobs:
   check-all:
     uses: ./.github/workflows/checks.yml
     with:
-      kinds: first main check background release long all
+      kinds: first main check background release long
       seed: "0"
 
   vuln:

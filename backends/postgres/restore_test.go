@@ -2,7 +2,6 @@ package postgres_test
 
 import (
 	"context"
-	"embed"
 	"fmt"
 	"os"
 	"os/exec"
@@ -54,14 +53,9 @@ func (d database) shell(line string) error {
 	return nil
 }
 
-// viewFiles are embedded so that a mutant can replace them.
-//
-//go:embed events.sql testdata/releases/9764680b/events.sql
-var viewFiles embed.FS
-
 // installView runs a version of events.sql with the options in docs/sql.md.
 func (d database) installView(file string) error {
-	assert.Must(d.t, os.WriteFile(filepath.Join(d.dir, "events.sql"), assert.Value(viewFiles.ReadFile(file)), 0o600))
+	assert.Must(d.t, os.WriteFile(filepath.Join(d.dir, "events.sql"), assert.Value(os.ReadFile(file)), 0o600))
 
 	return d.shell(`psql "$DATABASE_URL" --single-transaction -v ON_ERROR_STOP=1 -f events.sql`)
 }

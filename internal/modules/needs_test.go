@@ -46,7 +46,7 @@ func TestATargetNeedsWhatItsStagesNeed(t *testing.T) {
 		"check":         {"first", "main", "check", "background"}, // .ci/run without arguments installs the needs of check.
 		"check-release": {"release"},
 		"check-long":    {"release", "long"},
-		"check-all":     {"first", "main", "check", "background", "release", "long", "all"},
+		"check-all":     {"first", "main", "check", "background", "release", "long"},
 	}
 
 	checks := readChecks(t)

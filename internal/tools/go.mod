@@ -13,7 +13,6 @@ require (
 	github.com/goferry/goferry v1.999.0-local
 	golang.org/x/exp v0.0.0-20251219203646-944ab1f22d93
 	golang.org/x/mod v0.42.0
-	golang.org/x/sync v0.25.0
 	golang.org/x/tools v0.52.0
 )
 
@@ -23,6 +22,7 @@ require (
 	github.com/tetafro/godot v1.5.6 // indirect
 	go.yaml.in/yaml/v3 v3.0.4 // indirect
 	golang.org/x/exp/typeparams v0.0.0-20231108232855-2478ac86f678 // indirect
+	golang.org/x/sync v0.25.0 // indirect
 	honnef.co/go/tools v0.8.2 // indirect
 )
 
