@@ -1,6 +1,7 @@
 package docs_test
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -99,6 +100,23 @@ func TestCitedDesignsExist(t *testing.T) {
 			page, anchor := match[1], match[2]
 			text, exists := texts[filepath.Join("..", page)]
 			if !exists || (anchor != "" && !hasAnchor(text, anchor)) {
+				t.Errorf("%s cites %s, which does not exist", file, match[0])
+			}
+		}
+	}
+}
+
+// Godoc, errors, SQL files and alerts link to the manual.
+func TestCitedAnchorsExist(t *testing.T) {
+	t.Parallel()
+	citation := regexp.MustCompile(`(?:docs/([\w/-]+\.md)|CHANGELOG\.md)#([\w-]+)`)
+
+	for _, file := range files(t, ".go", ".sql", ".yml") {
+		if strings.HasSuffix(file, "_test.go") {
+			continue
+		}
+		for _, match := range citation.FindAllStringSubmatch(read(t, file), -1) {
+			if !hasAnchor(read(t, cmp.Or(match[1], "../CHANGELOG.md")), match[2]) {
 				t.Errorf("%s cites %s, which does not exist", file, match[0])
 			}
 		}

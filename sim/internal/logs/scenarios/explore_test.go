@@ -16,11 +16,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/logs"
 )
 
-var (
-	full     = flag.Bool("sim.full", false, "explore the larger instances as well")
-	tables   = flag.Bool("sim.tables", false, "with -sim.full: write what was explored into the documentation, which is compared otherwise")
-	explored = harness.Table{Heading: "What was explored: logs"}
-)
+var full = flag.Bool("sim.full", false, "explore the larger instances as well")
 
 // instances are small worlds. Each is explored with every interleaving of up to its preemptions, of
 // which there are more with -sim.full.
@@ -86,9 +82,6 @@ func TestExplore(t *testing.T) {
 				count, failure := logs.Explore(s, harness.Search(1_000), mine)
 				t.Logf("%v, %.1f s", count, time.Since(began).Seconds())
 				harness.Explored(t, count, failure)
-				if *full {
-					explored.Check(t, harness.Row{Name: s.Name, Faults: s.Faults, Crashes: s.Crashes, Preemptions: s.Preemptions, Count: count}, *tables)
-				}
 				mu.Lock()
 				defer mu.Unlock()
 				seen.Add(mine)

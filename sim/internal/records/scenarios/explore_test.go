@@ -159,6 +159,5 @@ func checkAll(t *testing.T, s records.Scenario) records.Report {
 	r := records.Explore(s, harness.Search(4_000))
 	t.Log(r)
 	harness.Explored(t, r.Count, r.Failure)
-	document(t, r)
 	return r
 }
