@@ -1,6 +1,6 @@
 # The simulators, the long property tests and the model checker.
 
-.PHONY: sim sim-lanes sim-race sim-all tables histories shop seeds formal formal-large
+.PHONY: sim sim-race sim-all histories shop seeds formal
 
 # How many random histories each simulation makes in sim-all, and under the race detector.
 HISTORIES := 400000
@@ -10,20 +10,15 @@ RACED     := 40000
 sim: ## the simulators of records and logs: every interleaving of small scenarios, and random histories
 	go test -timeout=60m $$(go list ./sim/internal/... | grep -vE '/sim/internal/(lanes|kit|apitest)(/|$$)')
 
-sim-lanes: ## the simulator of lanes
-	go test -count=1 -timeout=20m ./sim/internal/lanes/...
-
 sim-race: ## the simulators under the race detector
 	go test -count=1 -timeout=20m -race $$(go list ./sim/internal/... | grep -vE '/((records|logs)/scenarios|apitest)$$')
 	go test -count=1 -timeout=20m -race ./sim/internal/records/scenarios ./sim/internal/logs/scenarios -args -sim.histories=$(RACED)
 
-sim-all: ## every interleaving of larger scenarios, and over a million random histories
+sim-all: ## every interleaving of larger scenarios, over a million random histories, and the simulator of lanes
 	.ci/go-test -count=1 -timeout=20m -v -run 'TestExplore|TestPartialHeal|Simulation|TestRefines' ./sim/internal/records/scenarios -args -sim.full -sim.histories=$(HISTORIES)
 	@# A history of a log takes five times as long.
 	.ci/go-test -count=1 -timeout=20m -v -run 'TestExplore|Simulation' ./sim/internal/logs/scenarios -args -sim.full -sim.histories=$$(($(HISTORIES) / 4))
-
-tables: ## write sim/verification-tables.md, after an exploration has changed (five minutes)
-	.ci/go-test -count=1 -timeout=20m -p 1 -run 'TestExplore|TestPartialHeal' ./sim/internal/records/scenarios ./sim/internal/logs/scenarios -args -sim.full -sim.tables
+	go test -count=1 -timeout=20m ./sim/internal/lanes/...
 
 # Runs the command $1 in two processes at once, because rapid plays one history at a time. Each draws its own seed.
 twice = printf '1\n2\n' | xargs -P 2 -I @ $1
@@ -40,8 +35,5 @@ seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
 	RAPID_CHECKS=200 .ci/go-test -C backends/sheets -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
 	.ci/go-test -C backends/sheets -count=1 -timeout=20m -run '^(TestConformance|TestWriteThroughConformance)$$' ./sheetstore -args -seed=0 -through
 
-formal: ## model-check the small configurations of the specifications with TLC (needs java and python3)
-	formal/run -fast
-
-formal-large: ## the remaining configurations
-	formal/run -large
+formal: ## model-check the specifications with TLC (needs java and python3)
+	formal/run

@@ -1,5 +1,5 @@
 // The simulated histories take minutes under the race detector. With the tag concurrent,
-// make race-all runs only the concurrent checks under it.
+// make race-sheets runs only the concurrent checks under it.
 
 //go:build !race || concurrent
 
