@@ -35,7 +35,7 @@ func fixtureBank(mail func(context.Context, goferry.Entry[transfer]) error) gofe
 	return d
 }
 
-// FixtureService resumes the service that testdata/c609059 wrote. It has a rejection and a pending
+// FixtureService resumes the service that commit c609059 wrote. It has a rejection and a pending
 // message (alice), a trimmed key of state version 0 (bob), and a key of version 1 whose subscription
 // is blocked (carol).
 func FixtureService(t *testing.T, db goferry.DB) {

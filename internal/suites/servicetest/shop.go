@@ -6,8 +6,8 @@ import (
 	"github.com/goferry/goferry"
 )
 
-// This file defines the services in the fixtures of releases. Their generator compiles it with
-// each release, and their data depends on it, so it must not change.
+// This file defines the services in the fixtures of releases. Their data depends on it, so it must
+// not change.
 
 // sums defines a service that adds up its commands, and rejects negative ones.
 func sums(name string) goferry.Definition[int, int, int] {
