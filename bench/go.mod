@@ -11,11 +11,8 @@ require (
 	github.com/goferry/goferry/backends/etcd/etcdtest v1.999.0-local
 	github.com/goferry/goferry/backends/postgres v1.999.0-local
 	github.com/goferry/goferry/backends/sqlite v1.999.0-local
-	github.com/goferry/goferry/examples v1.999.0-local
-	github.com/graph-gophers/dataloader/v7 v7.1.0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/shirou/gopsutil/v4 v4.26.10
-	github.com/vikstrous/dataloadgen v0.0.10
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.mongodb.org/mongo-driver/v2 v2.11.0
 	gocloud.dev v0.49.0

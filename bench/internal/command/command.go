@@ -84,9 +84,6 @@ func (p Program) parse(args []string) (o settings, err error) {
 	flags.IntVar(&o.Rounds, "rounds", 0, "the number of interleaved rounds; 0 is the section's default")
 	flags.DurationVar(&o.duration, "measure", 0, "how long a round measures; 0 is the section's default")
 	flags.IntVar(&o.Accounts, "accounts", 0, "postings: the number of accounts; 0 is the section's default")
-	flags.IntVar(&o.Callers, "callers", 32, "retention: the number of callers")
-	flags.IntVar(&o.Keys, "keys", 32, "retention: the number of busy keys")
-	flags.DurationVar(&o.Period, "period", 20*time.Second, "retention-throughput: Retention.IDs")
 	flags.BoolVar(&o.Quick, "quick", false, "one short round, to see that everything runs")
 	flags.BoolVar(&o.write, "write", false, "update the published tables")
 	flags.BoolVar(&o.asJSON, "json", false, "write every sample to standard output as JSON, and the tables to standard error")
@@ -107,8 +104,8 @@ func (p Program) parse(args []string) (o settings, err error) {
 		return o, fmt.Errorf("unexpected argument %q: select with -section", flags.Arg(0))
 	case o.Accounts < 0 || o.Accounts == 1:
 		return o, fmt.Errorf("-accounts %d: want at least 2", o.Accounts)
-	case o.Rounds < 0 || o.Callers < 1 || o.Keys < 1 || o.Period <= 0:
-		return o, errors.New("-rounds, -callers, -keys and -period must be positive")
+	case o.Rounds < 0:
+		return o, errors.New("-rounds must not be negative")
 	case o.write && partial != "":
 		return o, fmt.Errorf("-write needs a complete run, so it excludes -%s", partial)
 	case o.against == "" && slices.Contains(o.Sections, "against"):

@@ -4,15 +4,27 @@ import (
 	"context"
 	"errors"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/outbox"
 )
 
-// withOpen returns a ledger on [outbox.Open] with all of its defaults. It is only for booking.
-func withOpen(db engine) (ledger, error) {
-	write := outbox.New(entry.id, book, outbox.Config{})
-	accounts, err := outbox.Open(write, outbox.OnEngine[receipt](db.Engine), entry.key, outbox.Options{})
+// withOpen returns a ledger on [outbox.Open] with all of its defaults, which writes the table line.
+func withOpen(ctx context.Context, pool *pgxpool.Pool, schema string) (ledger, error) {
+	db, err := postgres.Open(ctx, pool, postgres.Config{Schema: schema})
 	if err != nil {
-		return ledger{}, errors.Join(err, db.close())
+		return ledger{}, err
+	}
+	lines, err := postgres.OpenTable[receipt](ctx, db, "accounts", postgres.Table{Name: "line", Key: "account", ID: "id"})
+	if err != nil {
+		return ledger{}, errors.Join(err, db.Close())
+	}
+
+	write := outbox.New(entry.id, book, outbox.Config{})
+	accounts, err := outbox.Open(write, outbox.OnEngine[receipt](lines), entry.key, outbox.Options{})
+	if err != nil {
+		return ledger{}, errors.Join(err, db.Close())
 	}
 
 	return ledger{
@@ -20,10 +32,6 @@ func withOpen(db engine) (ledger, error) {
 			outcome, err := accounts.Submit(ctx, e)
 			return errors.Join(err, outcome.Err)
 		},
-		bookAll: func(ctx context.Context, _ string, batch []entry) error {
-			_, errs := accounts.SubmitAll(ctx, batch)
-			return errors.Join(errs...)
-		},
-		close: func() error { return errors.Join(accounts.Close(context.Background()), db.close()) },
+		close: func() error { return errors.Join(accounts.Close(context.Background()), db.Close()) },
 	}, nil
 }

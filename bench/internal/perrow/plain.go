@@ -14,11 +14,11 @@ var baselines = map[string]func(*pgxpool.Pool) func(context.Context, entry) erro
 	oneStatement: bookInStatement,
 }
 
-// plainSQL is one of the baselines, and the size of its pool.
-type plainSQL struct {
-	contender string
-	pool      int
-}
+// The statements of the baselines. The primary key would reject a duplicate.
+const (
+	updateAccount = `UPDATE account SET entries = entries + 1, cents = cents + $1 WHERE id = $2 RETURNING entries`
+	insertLine    = `INSERT INTO line VALUES ($1, $2, $3, $4)`
+)
 
 const largePool = 16
 
@@ -37,7 +37,7 @@ func bookInTransaction(pool *pgxpool.Pool) func(context.Context, entry) error {
 			if err := tx.QueryRow(ctx, updateAccount, e.Cents, e.Account).Scan(&n); err != nil {
 				return err
 			}
-			_, err := tx.Exec(ctx, insertEntry, e.Account, e.ID, n, e.Cents)
+			_, err := tx.Exec(ctx, insertLine, e.Account, e.ID, n, e.Cents)
 			return err
 		})
 	}
@@ -45,7 +45,7 @@ func bookInTransaction(pool *pgxpool.Pool) func(context.Context, entry) error {
 
 // bookInStatement does the work of the transaction in one round trip.
 func bookInStatement(pool *pgxpool.Pool) func(context.Context, entry) error {
-	const updateAndInsert = `WITH updated AS (` + updateAccount + `) INSERT INTO entry SELECT $2, $3, entries, $1 FROM updated`
+	const updateAndInsert = `WITH updated AS (` + updateAccount + `) INSERT INTO line SELECT $2, $3, entries, $1 FROM updated`
 
 	return func(ctx context.Context, e entry) error {
 		_, err := pool.Exec(ctx, updateAndInsert, e.Cents, e.Account, e.ID)

@@ -13,29 +13,30 @@ import (
 
 const onLoopback = "PostgreSQL on loopback"
 
-// Postgres compares outbox.Open on postgres.OpenTable with both baselines, and with two configurations that are wired by hand.
+// Postgres compares outbox.Open on postgres.OpenTable with both baselines, and with a hand-written group commit.
 // The program must call [ServeIfReplica].
 var Postgres = suite.Section{
 	Name: "postgresql", Rounds: 11, Window: load.Window{Warm: 150 * time.Millisecond, Measure: 600 * time.Millisecond},
 	Summary: summarizePostgres, Chart: drawPostgres,
 	Suites: []suite.Suite{
-		replicaSuite("postgres", onLoopback, checkingHost(0),
-			typedLoad(1, 64, 1), typedLoad(1, 64, 20), typedLoad(1, 64, 2000), typedLoad(1, 8, 2000), typedLoad(1, 1, 20),
-			typedLoad(2, 64, 20), typedLoad(3, 64, 1), typedLoad(3, 64, 20), typedLoad(3, 64, 2000)),
-		replicaSuite("postgres-1ms", "PostgreSQL at 1 ms", checkingHost(time.Millisecond),
-			typedLoad(1, 64, 1), typedLoad(1, 8, 2000), typedLoad(1, 1, 20), typedLoad(3, 64, 20)),
+		replicaSuite("postgres", onLoopback, 0, []replicaLoad{
+			{processes: 1, callers: 64, keys: 1},
+			{processes: 1, callers: 64, keys: 20},
+			{processes: 1, callers: 64, keys: 2000},
+			{processes: 1, callers: 8, keys: 2000},
+			{processes: 1, callers: 1, keys: 20},
+			{processes: 2, callers: 64, keys: 20},
+			{processes: 3, callers: 64, keys: 1},
+			{processes: 3, callers: 64, keys: 20},
+			{processes: 3, callers: 64, keys: 2000},
+		}),
+		replicaSuite("postgres-1ms", "PostgreSQL at 1 ms", time.Millisecond, []replicaLoad{
+			{processes: 1, callers: 64, keys: 1},
+			{processes: 1, callers: 8, keys: 2000},
+			{processes: 1, callers: 1, keys: 20},
+			{processes: 3, callers: 64, keys: 20},
+		}),
 	},
-}
-
-func typedLoad(processes, callers, keys int) replicaLoad {
-	name := fmt.Sprintf("%s: %s on %s",
-		counted(processes, "process", "processes"), counted(callers, "caller", "callers"), counted(keys, "key", "keys"))
-
-	l := replicaLoad{name: name, callers: callers, keys: keys}
-	for _, contender := range []string{oneStatement, transaction, opened, sharedKeys, cached} {
-		l.deployments = append(l.deployments, deployment{name: contender, contender: contender, processes: processes})
-	}
-	return l
 }
 
 // summarizePostgres gives rates instead of ratios, because there are two baselines.
@@ -52,16 +53,11 @@ func summarizePostgres(t *report.Tables, r suite.Result) {
 		row.Set(c, cell)
 	}
 
-	if r.Samples[opened] != nil && r.Samples[sharedKeys] != nil && r.Samples[cached] != nil {
-		row.Set("Open/better", fmt.Sprintf("%vx", r.RatioTo(opened, betterByHand(r))))
+	for _, c := range []string{oneStatement, opened} {
+		if r.Samples[c] != nil {
+			row.Set(c+": server µs", r.Count(c, serverTime))
+		}
 	}
-}
-
-func betterByHand(r suite.Result) string {
-	if r.Rate(cached).Median() > r.Rate(sharedKeys).Median() {
-		return cached
-	}
-	return sharedKeys
 }
 
 // drawPostgres divides the published rates, so that a reader can check the chart against the table.

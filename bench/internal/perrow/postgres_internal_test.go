@@ -11,24 +11,19 @@ import (
 )
 
 func resultWithRates(database string, rates map[string]float64) suite.Result {
-	r := suite.Result{Database: database, Workload: typedLoad(2, 64, 20).name, Samples: map[string][]load.Sample{}}
+	r := suite.Result{Database: database, Workload: "2 processes: 64 callers on 20 keys", Samples: map[string][]load.Sample{}}
 	for contender, rate := range rates {
 		r.Contenders = append(r.Contenders, contender)
-		r.Samples[contender] = []load.Sample{{PerSecond: rate, Counts: map[string]float64{suite.PoolSize: 4}}}
+		r.Samples[contender] = []load.Sample{{PerSecond: rate, Counts: map[string]float64{suite.PoolSize: 4, serverTime: rate / 10}}}
 	}
 	return r
 }
 
-func TestTheTableComparesOpenWithTheBetterConfiguration(t *testing.T) {
+func TestTheTableHasRatesPoolsAndTheServersTime(t *testing.T) {
 	t.Parallel()
-	for _, rates := range []map[string]float64{
-		{oneStatement: 310, opened: 900, sharedKeys: 1000, cached: 500},
-		{oneStatement: 310, opened: 900, sharedKeys: 500, cached: 1000},
-	} {
-		var tables report.Tables
-		Postgres.Summary(&tables, resultWithRates(onLoopback, rates))
-		assert.Contains(t, tables.String(), "310 [4] |", "900 |", "0.90x |")
-	}
+	var tables report.Tables
+	Postgres.Summary(&tables, resultWithRates(onLoopback, map[string]float64{oneStatement: 310, opened: 900}))
+	assert.Contains(t, tables.String(), "310 [4] |", "900 |", "31.0 |", "90.0 |")
 }
 
 func TestTheChartHasGainsAndLossesOnOneAxis(t *testing.T) {

@@ -25,7 +25,8 @@ import (
 //
 // So the load lasts as long as any measured call. Otherwise a starving call would succeed when its rivals stop.
 type fleet struct {
-	host     host
+	address  string
+	delay    time.Duration
 	window   load.Window
 	children []child
 	rounds   int
@@ -34,46 +35,41 @@ type fleet struct {
 // warmKeys is the number of keys that each process has to itself.
 const warmKeys = 8
 
-// round returns an error unless the store ends up with the entries that were acknowledged.
-func (f *fleet) round(ctx context.Context, l replicaLoad, d deployment) (_ load.Sample, err error) {
+// round returns an error unless the store ends up with the entries that were acknowledged. A pool of 0 means replicaPool.
+func (f *fleet) round(ctx context.Context, l replicaLoad, contender string, pool int) (_ load.Sample, err error) {
 	f.rounds++
-	db := f.host.database
-	db.Name = fmt.Sprint("db", f.rounds)
-	db.Pool = int32(cmp.Or(d.pool, replicaPool))
+	db := database{Address: f.address, Schema: fmt.Sprint("db", f.rounds), Delay: f.delay, Pool: int32(cmp.Or(pool, replicaPool))}
 
-	keys := make([]string, l.keys+d.processes*warmKeys)
+	keys := make([]string, l.keys+l.processes*warmKeys)
 	for i := range keys {
 		keys[i] = fmt.Sprint(i)
 	}
 
-	books, err := db.create(ctx, d.contender, keys)
+	admin, err := db.connect(ctx, &load.Network{}, 0)
 	if err != nil {
 		return load.Sample{}, err
 	}
-	defer func() { err = errors.Join(err, books.close()) }()
-
-	before, err := books.count(ctx)
-	if err != nil {
+	defer admin.Close()
+	defer func() { err = errors.Join(err, db.drop(admin)) }()
+	if err := db.create(ctx, admin, contender, keys); err != nil {
 		return load.Sample{}, err
 	}
 
 	var assignments []assignment
 	for own := range slices.Chunk(keys[l.keys:], warmKeys) {
-		callers := (l.callers + len(assignments)) / d.processes // These add up to l.callers.
-		assignments = append(assignments, assignment{
-			Database: db, Contender: d.contender, Callers: callers, BadShare: l.badShare, Keys: keys[:l.keys], WarmKeys: own,
-		})
+		callers := (l.callers + len(assignments)) / l.processes // These add up to l.callers.
+		assignments = append(assignments, assignment{Database: db, Contender: contender, Callers: callers, Keys: keys[:l.keys], WarmKeys: own})
 	}
 	total, err := f.run(assignments)
 	if err != nil {
 		return load.Sample{}, errors.Join(err, f.close())
 	}
 
-	after, err := books.count(ctx)
+	stored, err := countLines(ctx, admin, contender)
 	if err != nil {
 		return load.Sample{}, err
 	}
-	return total.sample(f.window.Measure), total.check(after - before)
+	return total.sample(f.window.Measure), total.check(stored)
 }
 
 // run gives each assignment to a process, and returns the sum of their tallies.
@@ -91,14 +87,18 @@ func (f *fleet) run(assignments []assignment) (tally, error) {
 		return tally{}, err
 	}
 
+	serverCPU := load.WatchPostgres()
 	from := time.Now().Add(f.window.Warm)
 	measured := interval{From: from, To: from.Add(f.window.Measure)}
 	if _, err := exchange[signal](f.children, slices.Repeat([]interval{measured}, processes)); err != nil {
 		return tally{}, err
 	}
 
+	used := serverCPU() // The server's processes end with their connections.
 	tallies, err := exchange[tally](f.children, make([]signal, processes))
-	return sumOf(tallies), err
+	total := sumOf(tallies)
+	total.ServerCPU = used
+	return total, err
 }
 
 // close ends the processes, and waits for them.

@@ -19,6 +19,7 @@ type tally struct {
 	Booked, Failed int
 	Trips          int64
 	CPU            time.Duration
+	ServerCPU      time.Duration // Only a sum has it.
 
 	Measured  int             // Entries that were acknowledged within the interval.
 	Latencies []time.Duration // Of all calls that overlap the interval.
@@ -61,12 +62,16 @@ func (t tally) check(stored int) error {
 	return nil
 }
 
+// serverTime names the count that holds the server's CPU time per entry.
+const serverTime = "server µs"
+
 func (t tally) sample(measured time.Duration) load.Sample {
 	s := load.Sample{
 		PerSecond: float64(t.Measured) / measured.Seconds(),
 		Errors:    t.Failed,
 		Counts: map[string]float64{
 			"client µs":   float64(t.CPU.Microseconds()) / float64(t.Booked),
+			serverTime:    float64(t.ServerCPU.Microseconds()) / float64(t.Booked),
 			"round trips": float64(t.Trips) / float64(t.Booked),
 		},
 	}

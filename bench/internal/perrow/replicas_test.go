@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/bench/internal/load"
-	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
 	"github.com/goferry/goferry/internal/assert"
 )
@@ -25,17 +24,10 @@ func TestReplicasDoTheJob(t *testing.T) {
 	}
 
 	quick := suite.Config{Rounds: 1, Window: load.Window{Measure: 50 * time.Millisecond}}
-	for _, s := range []suite.Suite{
-		replicaSuite("postgres", "PostgreSQL", postgresHost(0), againstTransaction(3, 20)),
-		replicaSuite("refusals", "PostgreSQL", checkingHost(0), refusing(10)),
-		replicaSuite("typed", "PostgreSQL", checkingHost(0), typedLoad(1, 8, 20)),
-		replicaSuite("hot", "PostgreSQL", checkingHost(0), typedLoad(3, 8, 1)),
-		replicaSuite("sqlite", "SQLite", sqliteHost, threeAgainstOne),
-	} {
-		results, err := s.Run(t.Context(), io.Discard, os.TempDir(), quick)
-		assert.Must(t, err)
-		assert.Equal(t, len(results), 1)
-	}
+	loads := []replicaLoad{{processes: 1, callers: 8, keys: 20}, {processes: 3, callers: 8, keys: 1}, {processes: 3, callers: 64, keys: 20}}
+	results, err := replicaSuite("postgres", "PostgreSQL", 0, loads).Run(t.Context(), io.Discard, os.TempDir(), quick)
+	assert.Must(t, err)
+	assert.Equal(t, len(results), len(loads))
 }
 
 func TestReplicasCountLateAndFailedCalls(t *testing.T) {
@@ -55,10 +47,8 @@ func TestReplicasCountLateAndFailedCalls(t *testing.T) {
 		assert.Equal(t, total.check(stored) == nil, valid)
 	}
 
-	var tables report.Tables
-	summarizeReplicas(&tables, suite.Result{Contenders: []string{transaction, sharedKeys}, Samples: map[string][]load.Sample{
-		transaction: {{PerSecond: 0.2, P99: 10 * time.Second}},
-		sharedKeys:  {total.sample(10 * time.Second)},
-	}})
-	assert.Contains(t, tables.String(), "0.20 (10000)", "0.50x (3.00x), 1 failed")
+	sample := total.sample(10 * time.Second)
+	assert.Equal(t, sample.PerSecond, 0.1)
+	assert.Equal(t, sample.P99, 30*time.Second)
+	assert.Equal(t, sample.Errors, 1)
 }

@@ -3,12 +3,9 @@ package postings
 import (
 	"context"
 	"errors"
-	"os"
 	"runtime/metrics"
 	"sync/atomic"
 	"time"
-
-	processes "github.com/shirou/gopsutil/v4/process"
 
 	"github.com/goferry/goferry/bench/internal/load"
 )
@@ -32,7 +29,7 @@ func (r run) sample(ctx context.Context, c *client, entries *atomic.Uint64, wait
 		m.at, m.entries, m.trips, m.client = time.Now(), int64(entries.Load()), c.Trips.Load(), load.CPU()
 		return m, err
 	}
-	serverCPU := watchServers()
+	serverCPU := load.WatchPostgres()
 	a, errBefore := read()
 	wait()
 	b, errAfter := read()
@@ -47,33 +44,4 @@ func (r run) sample(ctx context.Context, c *client, entries *atomic.Uint64, wait
 			"total heap MB": float64(heap[0].Value.Uint64()) / 1e6,
 		},
 	}, errors.Join(errBefore, errAfter)
-}
-
-// watchServers returns a function for the CPU time that the children and grandchildren of this
-// process have used since. It omits those that start or end in between.
-func watchServers() func() time.Duration {
-	pids, _ := processes.Pids()
-	parents, before := map[int32]int32{}, map[int32]float64{}
-	for _, pid := range pids {
-		parents[pid], _ = (&processes.Process{Pid: pid}).Ppid()
-	}
-	for pid, parent := range parents {
-		if self := int32(os.Getpid()); parent == self || parents[parent] == self {
-			before[pid] = cpuSeconds(pid)
-		}
-	}
-	return func() (sum time.Duration) {
-		for pid, seconds := range before {
-			sum += time.Duration(max(cpuSeconds(pid)-seconds, 0) * float64(time.Second))
-		}
-		return sum
-	}
-}
-
-func cpuSeconds(pid int32) float64 {
-	times, err := (&processes.Process{Pid: pid}).Times()
-	if err != nil {
-		return 0
-	}
-	return times.User + times.System
 }

@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"runtime/pprof"
 	"slices"
-	"time"
 
 	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
@@ -32,12 +31,6 @@ type Section struct {
 	Unpublished bool
 	// Virtual sections run in virtual time, so the machine does not affect their figures.
 	Virtual bool
-}
-
-// On returns the section with another Page.
-func (s Section) On(page string) Section {
-	s.Page = page
-	return s
 }
 
 // Suite is the workloads of a section on one database.
@@ -74,9 +67,7 @@ type Config struct {
 	Window load.Window
 	Quick  bool // Sizes are just large enough to run everything.
 
-	Accounts      int           // Of the postings. 0 means the suite's default.
-	Callers, Keys int           // Of retention.
-	Period        time.Duration // Of retention.
+	Accounts int // Of the postings. 0 means the suite's default.
 }
 
 // Run measures every workload, and prints each result to show. The contenders of a workload take
