@@ -27,11 +27,6 @@ import (
 type Program struct {
 	Root     string // The path from the program's folder to the root of the repository.
 	Sections []suite.Section
-
-	// Against returns the section that compares the builds that BuildWorkers puts in dir.
-	// If it is nil, the program has no flag -against.
-	Against      func(dir string) suite.Section
-	BuildWorkers func(dir, commit string) error
 }
 
 // settings are the values of the flags.
@@ -40,9 +35,9 @@ type settings struct {
 
 	suite.Filter
 	suite.Config
-	dir, against, profile string
-	write, asJSON         bool
-	duration              time.Duration
+	dir, profile  string
+	write, asJSON bool
+	duration      time.Duration
 }
 
 // Main runs the program with the arguments of the process, and exits if it fails.
@@ -88,14 +83,11 @@ func (p Program) parse(args []string) (o settings, err error) {
 	flags.BoolVar(&o.write, "write", false, "update the published tables")
 	flags.BoolVar(&o.asJSON, "json", false, "write every sample to standard output as JSON, and the tables to standard error")
 	flags.StringVar(&o.dir, "dir", os.TempDir(), "keep the databases in this `folder`, whose disk is measured with them")
-	if p.Against != nil {
-		flags.StringVar(&o.against, "against", "", "compare the service with a build of this `commit`")
-	}
 	flags.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile to this `file`; rounds have the label contender")
 	_ = flags.Parse(args) // It exits on an error.
 	partial := ""
 	flags.Visit(func(f *flag.Flag) {
-		if !slices.Contains([]string{"write", "section", "rounds", "json", "dir", "against", "cpuprofile"}, f.Name) {
+		if !slices.Contains([]string{"write", "section", "rounds", "json", "dir", "cpuprofile"}, f.Name) {
 			partial = f.Name
 		}
 	})
@@ -108,8 +100,6 @@ func (p Program) parse(args []string) (o settings, err error) {
 		return o, errors.New("-rounds must not be negative")
 	case o.write && partial != "":
 		return o, fmt.Errorf("-write needs a complete run, so it excludes -%s", partial)
-	case o.against == "" && slices.Contains(o.Sections, "against"):
-		return o, errors.New("-section against needs -against COMMIT")
 	}
 	return o, nil
 }
@@ -119,20 +109,12 @@ func (o settings) run(ctx context.Context, stdout io.Writer) (err error) {
 		return err
 	}
 	defer os.RemoveAll(o.dir)
-	chosen := o.program.Sections
-	if o.against != "" {
-		o.Sections, chosen = []string{"against"}, []suite.Section{o.program.Against(o.dir)}
-	}
-	if chosen, err = o.Apply(chosen); err != nil {
+	chosen, err := o.Apply(o.program.Sections)
+	if err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(chosen, func(s suite.Section) bool { return o.Rounds > 0 && o.Rounds < s.Rounds }); i >= 0 && o.write {
 		return fmt.Errorf("-write needs at least %d rounds of %s", chosen[i].Rounds, chosen[i].Name)
-	}
-	if o.against != "" {
-		if err := o.program.BuildWorkers(o.dir, o.against); err != nil {
-			return err
-		}
 	}
 	if o.profile != "" {
 		file, err := os.Create(o.profile)

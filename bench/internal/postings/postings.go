@@ -1,8 +1,5 @@
 // Package postings compares goferry with hand-written database code on one job: an idempotent
 // posting to an account, with a balance check and a statement row. [Peers] compares it with other libraries.
-//
-// To add a database, write a start function in a file of its own and list it in [Sections]. The
-// package must also compile against earlier commits of the library: see [Compared].
 package postings
 
 import (
@@ -59,19 +56,6 @@ var Sections = []suite.Section{
 		database{"postgres", "defaults", startScaled(128, 1024), nil}.suite(fullScale/32, sustained),
 		database{"postgres-tuned", "tuned", startScaled(2048, 8192, "checkpoint_timeout = 15min"), nil}.suite(fullScale/32, sustained),
 	}},
-}
-
-// Compared lists what the worker runs, when builds of two commits are compared.
-var Compared = []suite.Suite{
-	onPostgres.serviceOnly().suite(50_000,
-		uniform, zipf, hot, single, shared, subscription.of(oneSubscriber), transfers.of(service), uniform.remote(), single.remote()),
-	onSQLite.serviceOnly().suite(50_000, uniform, zipf, hot, single, shared),
-	onMongoDB.serviceOnly().suite(5000, uniform),
-}
-
-func (d database) serviceOnly() database {
-	d.contenders = []string{service}
-	return d
 }
 
 func (d database) suite(accounts int, workloads ...workload) suite.Suite {

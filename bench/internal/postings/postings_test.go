@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -94,20 +93,5 @@ func TestSummariesSeparateTheNetworks(t *testing.T) {
 		"p50 (p99) in ms service at 1 ms service on loopback load 2.00 (6.00) 1.00 (3.00), 1 errors"
 	if got := strings.Join(words, " "); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
-	}
-}
-
-func TestCPURatio(t *testing.T) {
-	t.Parallel()
-	using := func(client, server float64) load.Sample {
-		return load.Sample{Counts: map[string]float64{clientTime: client, serverTime: server}}
-	}
-	r := suite.Result{Contenders: []string{"old", "new"}, Samples: map[string][]load.Sample{
-		"old": {using(60, 40), using(10, 20)},
-		"new": {using(10, 40), using(20, 40)},
-	}}
-
-	if got, want := CPURatio(r, "new"), (suite.Rounds{2, 0.5}); !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", []float64(got), []float64(want))
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/goferry/goferry/bench/internal/chart"
-	"github.com/goferry/goferry/bench/internal/load"
 	"github.com/goferry/goferry/bench/internal/report"
 	"github.com/goferry/goferry/bench/internal/suite"
 )
@@ -65,18 +64,6 @@ func errorsOf(r suite.Result, contender string) string {
 		return fmt.Sprintf(", %d errors", n)
 	}
 	return ""
-}
-
-// CPURatio returns a contender's entries per second of CPU time, relative to those of the baseline in the same round.
-// The time is that of client and server together.
-func CPURatio(r suite.Result, contender string) suite.Rounds {
-	perEntry := func(s load.Sample) float64 { return s.Counts[clientTime] + s.Counts[serverTime] }
-
-	var ratios suite.Rounds
-	for round, baseline := range r.Samples[r.Contenders[0]] {
-		ratios = append(ratios, perEntry(baseline)/perEntry(r.Samples[contender][round]))
-	}
-	return ratios
 }
 
 func summarizeFeatures(t *report.Tables, r suite.Result) {
