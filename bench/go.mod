@@ -14,7 +14,6 @@ require (
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/shirou/gopsutil/v4 v4.26.10
 	go.etcd.io/etcd/client/v3 v3.7.3
-	go.mongodb.org/mongo-driver/v2 v2.11.0
 	gocloud.dev v0.49.0
 	golang.org/x/sync v0.25.0
 	golang.org/x/sys v0.49.0
@@ -23,10 +22,6 @@ require (
 )
 
 require (
-	github.com/klauspost/compress v1.20.3 // indirect
-	github.com/xdg-go/scram v1.4.0 // indirect
-	github.com/xdg-go/stringprep v1.0.4 // indirect
-	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78 // indirect
 	go.opentelemetry.io/otel/sdk v1.47.0 // indirect
 	go.uber.org/zap v1.28.0 // indirect
 	modernc.org/sqlite v1.62.0 // indirect
@@ -54,7 +49,6 @@ require (
 	github.com/go-logr/logr v1.4.4 // indirect
 	github.com/go-logr/stdr v1.2.2 // indirect
 	github.com/go-ole/go-ole v1.2.6 // indirect
-	github.com/goferry/goferry/backends/mongodb v1.999.0-local
 	github.com/golang-jwt/jwt/v5 v5.3.1 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/go-cmp v0.7.0 // indirect
@@ -129,8 +123,4 @@ replace (
 	github.com/goferry/goferry/backends/postgres => ../backends/postgres
 	github.com/goferry/goferry/backends/sheets => ../backends/sheets
 	github.com/goferry/goferry/backends/sqlite => ../backends/sqlite
-	github.com/goferry/goferry/examples => ../examples
-	github.com/goferry/goferry/observe/otelferry => ../observe/otelferry
 )
-
-replace github.com/goferry/goferry/backends/mongodb => ../backends/mongodb

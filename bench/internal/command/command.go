@@ -73,7 +73,7 @@ func (p Program) parse(args []string) (o settings, err error) {
 		names = append(names, s.Name)
 	}
 	list(&o.Sections, "section", "run these `sections`, of "+strings.Join(names, ","))
-	list(&o.Databases, "only", "use these `databases`, of sqlite,postgres,postgres-1ms,postgres-tuned,mongodb,mongodb-sharded,etcd,etcd1,memory")
+	list(&o.Databases, "only", "use these `databases`, of sqlite,postgres,postgres-1ms,postgres-tuned,etcd,etcd1,memory")
 	list(&o.Workloads, "cells", "run these `workloads`, such as 'seq1,one hot key'")
 	list(&o.Contenders, "contenders", "run these `contenders`, such as 'transaction,goferry service'")
 	flags.IntVar(&o.Rounds, "rounds", 0, "the number of interleaved rounds; 0 is the section's default")

@@ -3,7 +3,6 @@ package load
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,9 +21,6 @@ type Group struct {
 	Request Request
 	// Think is how long a caller pauses after each request.
 	Think time.Duration
-	// Rate, unless it is 0, makes an open loop with so many requests per second. They fall due at
-	// random (Poisson) times, and their latency includes any wait for a free caller.
-	Rate int
 }
 
 // Window says when to measure: for the time Measure, after the time Warm.
@@ -69,13 +65,8 @@ func Start(ctx context.Context, g Group) *Running {
 	callers, requests := errgroup.WithContext(ctx)
 	running, end := context.WithCancel(requests)
 	r := &Running{ctx: running}
-	var due chan time.Time
-	if g.Rate > 0 {
-		due = make(chan time.Time, 1<<16)
-		callers.Go(func() error { r.pace(due, g.Rate); return nil })
-	}
 	for id := range g.Callers {
-		callers.Go(func() error { return r.call(requests, g, id, due) })
+		callers.Go(func() error { return r.call(requests, g, id) })
 	}
 	r.Stop = sync.OnceValues(func() (Sample, error) {
 		end()
@@ -107,7 +98,7 @@ func (r *Running) Wait(d time.Duration) bool {
 
 // call is the loop of a caller. It has a context of its own, as a request to a server has, so that
 // callers do not contend for the lock of a shared one.
-func (r *Running) call(ctx context.Context, g Group, id int, due <-chan time.Time) error {
+func (r *Running) call(ctx context.Context, g Group, id int) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var latencies []time.Duration
@@ -115,11 +106,6 @@ func (r *Running) call(ctx context.Context, g Group, id int, due <-chan time.Tim
 	r.Wait(g.Think * time.Duration(id) / time.Duration(g.Callers)) // So that callers do not pause in step.
 	for n, more := 0, true; more; n++ {
 		began := time.Now()
-		if due != nil {
-			if began, more = <-due; !more {
-				break
-			}
-		}
 		if err := g.Request(ctx, id, n); err != nil {
 			return err
 		}
@@ -129,27 +115,12 @@ func (r *Running) call(ctx context.Context, g Group, id int, due <-chan time.Tim
 				answered++
 			}
 		}
-		more = due != nil || r.Wait(g.Think)
+		more = r.Wait(g.Think)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.latencies, r.answered = append(r.latencies, latencies...), r.answered+answered
 	return nil
-}
-
-// pace sends the scheduled times of requests as they fall due.
-func (r *Running) pace(due chan<- time.Time, rate int) {
-	defer close(due)
-	for at := time.Now(); r.ctx.Err() == nil; at = at.Add(time.Duration(rand.ExpFloat64() * float64(time.Second) / float64(rate))) {
-		for wait := time.Until(at); wait > 0; wait = time.Until(at) {
-			span := unix.NsecToTimeval(wait.Nanoseconds())
-			_, _ = unix.Select(0, nil, nil, nil, &span) // time.Sleep oversleeps by up to 1 ms in an idle process.
-		}
-		select {
-		case due <- at:
-		case <-r.ctx.Done():
-		}
-	}
 }
 
 func (r *Running) sample(took, cpu time.Duration) Sample {

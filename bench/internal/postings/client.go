@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/goferry/goferry/backends/durable/group"
-	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/bench/internal/load"
 )
 
@@ -22,7 +21,6 @@ type client struct {
 
 	data    string
 	conns   int
-	faults  *faults.Faults
 	tracer  pgx.QueryTracer // May be nil.
 	closers []func() error
 }

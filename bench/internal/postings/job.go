@@ -14,7 +14,7 @@ import (
 type posting struct {
 	ID, Account string
 	Amount      int64
-	To          string `bson:"-" json:",omitempty"` // Makes it a transfer: Amount is negative, and this account is credited.
+	To          string `json:",omitempty"` // Makes it a transfer: Amount is negative, and this account is credited.
 }
 
 // result is the offset of a posting and the balance after it. It is zero for an overdraft.
@@ -101,9 +101,6 @@ func (r run) verify(ctx context.Context) error {
 		if unbalanced > 0 || got.sum.Load() != want.sum.Load() {
 			return fmt.Errorf("%s: %w: %d rows for %d acknowledged postings, %d with a wrong balance", data, errStatement, got.rows.Load(), want.rows.Load(), unbalanced)
 		}
-	}
-	if r.audit != nil {
-		return r.audit(ctx, r.acked)
 	}
 	return nil
 }

@@ -68,12 +68,12 @@ func startPostgresWith(ctx context.Context, dir string, accounts int, settings .
 			{pipelineTx, "pipeline", onStore(p.store, openPipeline, pgExec)},
 			{service, "service", onStore(p.store, openService, pgQueue)},
 		},
-		statement: p.statement, written: p.written, rewind: p.rewind, admin: admin,
+		statement: p.statement, written: p.written, admin: admin,
 		close: func() error { admin.Close(); return private.Close() },
 	}
-	p.addFeatures(s, accounts)
+	s.contenders = append(s.contenders, p.features()...)
 	var copies string
-	for _, data := range append(extraViews(), "pipeline", "service", "messages", "views", "bare", "subscribed") {
+	for _, data := range []string{"pipeline", "service", "messages"} {
 		copies += fmt.Sprintf("CREATE SCHEMA %[1]s; CREATE TABLE %[1]s.statement (LIKE plain.statement INCLUDING ALL);", data)
 	}
 	if _, err := admin.Exec(ctx, fmt.Sprintf(pgTables, copies, firstAccount, accounts)); err != nil {
@@ -154,14 +154,6 @@ func (p pg) statement(ctx context.Context, data string, each func(row)) error {
 func (p pg) written(ctx context.Context) (transactions, bytes int64, err error) {
 	err = p.QueryRow(ctx, `SELECT txid_snapshot_xmax(txid_current_snapshot()), (pg_current_wal_insert_lsn() - '0/0')::bigint`).Scan(&transactions, &bytes)
 	return transactions, bytes, err
-}
-
-func (p pg) rewind(ctx context.Context) error {
-	_, err := p.Exec(ctx, `LOCK pipeline.mark; TRUNCATE pipeline.statement; UPDATE pipeline.mark SET shown = 0, behind = true WHERE shown > 0`)
-	if err == nil {
-		_, err = p.Exec(ctx, "VACUUM pipeline.mark")
-	}
-	return err
 }
 
 // vacuum cleans and analyzes the tables of one schema.

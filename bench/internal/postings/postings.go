@@ -1,4 +1,4 @@
-// Package postings compares goferry with hand-written database code on one job: an idempotent
+// Package postings compares goferry with hand-written code for PostgreSQL on one job: an idempotent
 // posting to an account, with a balance check and a statement row. [Peers] compares it with other libraries.
 package postings
 
@@ -15,7 +15,7 @@ import (
 	"github.com/goferry/goferry/bench/internal/suite"
 )
 
-// database is a database to measure.
+// database is a server of PostgreSQL with some settings.
 type database struct {
 	name, title string
 	start       starter
@@ -25,32 +25,14 @@ type database struct {
 // starter runs a server in dir. The baselines' accounts must exist then, with a balance of 0.
 type starter func(ctx context.Context, dir string, accounts int) (*server, error)
 
-var (
-	onPostgres = database{"postgres", "PostgreSQL", startPostgres, []string{transaction, oneStatement, groupCommit, pipeline, service, pipelineTx}}
-	onSQLite   = database{"sqlite", "SQLite", startSQLite, []string{transaction, groupCommit, pipeline, service}}
-	onMongoDB  = database{"mongodb", "MongoDB", startMongoDB, []string{transaction, pipeline, service, pipelineTx}}
-	onShards   = database{"mongodb-sharded", "MongoDB on two shards", startShards, onMongoDB.contenders}
-)
+var onPostgres = database{"postgres", "PostgreSQL", startPostgres, []string{transaction, oneStatement, groupCommit, pipeline, service, pipelineTx}}
 
 const warm = 250 * time.Millisecond
 
-// Sections lists the sections that do postings. MongoDB has fewer accounts, because seeding more
-// would take longer than the measurement.
+// Sections lists the sections that do postings.
 var Sections = []suite.Section{
 	{Name: "postings", Page: report.Readme, Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostgres, Suites: []suite.Suite{
 		onPostgres.suite(100_000, remoteThenLocal(uniform, zipf, hot, single, shared, transfers)...),
-	}},
-	{Name: "latency", Page: report.Readme, Rounds: 3, Window: load.Window{Warm: warm, Measure: 3 * time.Second}, Summary: summarizeLatency, Suites: []suite.Suite{
-		onPostgres.suite(10_000, remoteThenLocal(openLoop(100), openLoop(1000))...),
-	}},
-	{Name: "stores", Page: report.Readme, Rounds: 3, Window: load.Window{Warm: warm, Measure: time.Second}, Summary: summarizePostings, Suites: []suite.Suite{
-		onPostgres.suite(100_000, catchUp, besideStuck),
-		onSQLite.suite(100_000, uniform, zipf, hot, single, shared, besideStuck),
-		onMongoDB.suite(10_000, uniform, zipf, hot, single, besideStuck),
-		onShards.suite(10_000, uniform, zipf),
-	}},
-	{Name: "features", Page: report.Readme, Rounds: 7, Window: load.Window{Warm: warm, Measure: 2 * time.Second}, Summary: summarizeFeatures, Suites: []suite.Suite{
-		onPostgres.suite(10_000, deposits, manyViews, subscription, subscriptions),
 	}},
 	{Name: "sustained", Page: report.Readme, Rounds: 8, Summary: summarizeSustained, Suites: []suite.Suite{
 		database{"postgres", "defaults", startScaled(128, 1024), nil}.suite(fullScale/32, sustained),
@@ -86,29 +68,23 @@ type server struct {
 	contenders []contender
 	// statement yields the rows of a data set, ordered by account and offset.
 	statement func(ctx context.Context, data string, each func(row)) error
-	// written counts write transactions and bytes of write-ahead log so far. It may be nil.
+	// written counts write transactions and bytes of write-ahead log so far.
 	written func(ctx context.Context) (transactions, bytes int64, err error)
-	// rewind empties the view of the pipelines and resets its checkpoints. Only catchUp needs it.
-	rewind func(ctx context.Context) error
-	// audit verifies what is not in a statement. It may be nil.
-	audit func(ctx context.Context, acked map[string]*checksum) error
-	admin *pgxpool.Pool // Only on PostgreSQL.
-	close func() error
+	admin   *pgxpool.Pool
+	close   func() error
 }
 
 // The names of contenders.
 const (
-	transaction   = "transaction"
-	oneStatement  = "single statement"
-	groupCommit   = "hand-written group commit"
-	pipeline      = "goferry pipeline"
-	pipelineTx    = "goferry pipeline with Tx"
-	service       = "goferry service"
-	withMessages  = "goferry service with Messages"
-	tenViews      = "goferry service with ten TxViews"
-	noView        = "goferry service without a view"
-	subscribed    = "goferry service with three Subscriptions"
-	oneSubscriber = "goferry service with a Subscription"
+	transaction  = "transaction"
+	oneStatement = "single statement"
+	groupCommit  = "hand-written group commit"
+	pipeline     = "goferry pipeline"
+	pipelineTx   = "goferry pipeline with Tx"
+	service      = "goferry service"
+	withMessages = "goferry service with Messages"
+	noView       = "goferry service without a view"
+	subscribed   = "goferry service with three Subscriptions"
 )
 
 // contender is one way to do the job.
@@ -121,8 +97,6 @@ type contender struct {
 // process is an instance of an application, with its own connections.
 type process struct {
 	post func(context.Context, posting) (result, error)
-	// sweep runs the sweeper of a pipeline until ctx ends, and calls done for each key that caught up.
-	sweep func(ctx context.Context, done func(key string))
 	// settle waits until all background work is done and checkpointed. It may be nil.
 	settle func(context.Context) error
 }

@@ -17,16 +17,11 @@ import (
 func TestContendersDoTheJob(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("starts servers")
+		t.Skip("starts a server")
 	}
 	config := suite.Config{Accounts: 50, Rounds: 1, Window: load.Window{Measure: 50 * time.Millisecond}}
-	for _, s := range []suite.Suite{
-		onPostgres.suite(0, catchUp, zipf, transfers, deposits, manyViews, subscription, subscriptions, openLoop(1000)),
-		onSQLite.suite(0, zipf), onMongoDB.suite(0, zipf), onShards.suite(0, zipf),
-	} {
-		if _, err := s.Run(t.Context(), io.Discard, "", config); err != nil {
-			t.Errorf("%s: %v", s.Name, err)
-		}
+	if _, err := onPostgres.suite(0, zipf, transfers).Run(t.Context(), io.Discard, "", config); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -69,28 +64,26 @@ func TestSummary(t *testing.T) {
 		service:     {{PerSecond: 100, P99: 2 * time.Millisecond, Errors: 7}},
 	}}
 	var summary report.Tables
-	summarizePostings(&summary, r)
-	const want = "| DB, load | 400 (1000) | 3.00x (1.00) | 0.25x (2.00), 7 errors |"
+	summarizePostgres(&summary, r)
+	const want = "| load | 400 (1000) | 3.00x (1.00) | 0.25x (2.00), 7 errors |"
 	if got := strings.Join(strings.Fields(summary.String()), " "); !strings.HasSuffix(got, want) {
 		t.Errorf("got %s, want the row %s", got, want)
 	}
 }
 
-func TestSummariesSeparateTheNetworks(t *testing.T) {
+func TestTheSummarySeparatesTheNetworks(t *testing.T) {
 	t.Parallel()
-	var throughput, latency report.Tables
+	var throughput report.Tables
 	for i, w := range remoteThenLocal(workload{name: "load"}) {
 		ms := time.Duration(2-i) * time.Millisecond
 		r := suite.Result{Database: "DB", Workload: w.name, Contenders: []string{service}, Samples: map[string][]load.Sample{
-			service: {{PerSecond: 100, P50: ms, P99: 3 * ms, Errors: i}},
+			service: {{PerSecond: 100, P99: 3 * ms, Errors: i}},
 		}}
 		summarizePostgres(&throughput, r)
-		summarizeLatency(&latency, r)
 	}
 
-	words := strings.FieldsFunc(throughput.String()+latency.String(), func(r rune) bool { return strings.ContainsRune("|-: \n", r) })
-	const want = "DB at 1 ms service load 100 (6.00) DB on loopback service load 100 (3.00), 1 errors " +
-		"p50 (p99) in ms service at 1 ms service on loopback load 2.00 (6.00) 1.00 (3.00), 1 errors"
+	words := strings.FieldsFunc(throughput.String(), func(r rune) bool { return strings.ContainsRune("|-: \n", r) })
+	const want = "DB at 1 ms service load 100 (6.00) DB on loopback service load 100 (3.00), 1 errors"
 	if got := strings.Join(words, " "); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -43,7 +41,7 @@ func (r run) named(name string) contender {
 // with opens the processes of a workload, calls f, and closes them.
 func (c contender) with(ctx context.Context, w workload, f func(*client, []process) error) (err error) {
 	processes := make([]process, max(w.processes, 1))
-	cl := &client{data: c.data, conns: poolSize / len(processes), Network: load.Network{Delay: w.delay}, faults: w.faults}
+	cl := &client{data: c.data, conns: poolSize / len(processes), Network: load.Network{Delay: w.delay}}
 	for i := 0; i < len(processes) && err == nil; i++ {
 		processes[i], err = c.open(ctx, cl)
 	}
@@ -85,12 +83,6 @@ func (r run) round(ctx context.Context, w workload, name string) (s load.Sample,
 	if err := r.seed(ctx, slices.Concat(w.contenders, []string{name})...); err != nil {
 		return s, err
 	}
-	switch w.name {
-	case catchUp.name:
-		return r.catchUp(ctx, name)
-	case besideStuck.name:
-		return r.besideStuck(ctx, name == serviceStuck)
-	}
 	err = r.named(name).with(ctx, w, func(c *client, p []process) (err error) {
 		s, err = r.drive(ctx, w, c, p)
 		return err
@@ -113,7 +105,7 @@ func (r run) drive(ctx context.Context, w workload, c *client, processes []proce
 	for i := range callers {
 		callers[i] = caller{process: processes[i%len(processes)], acked: acked, key: w.keys(rand.New(rand.NewPCG(rand.Uint64(), 0)), r.accounts)}
 	}
-	group := load.Group{Callers: len(callers), Rate: w.rate, Request: func(ctx context.Context, i, _ int) error { return callers[i].next(ctx, w.transfer) }}
+	group := load.Group{Callers: len(callers), Request: func(ctx context.Context, i, _ int) error { return callers[i].next(ctx, w.transfer) }}
 	running := load.Start(ctx, group)
 	drain := func() error {
 		_, err := running.Stop()
@@ -140,38 +132,4 @@ func (r run) drive(ctx context.Context, w workload, c *client, processes []proce
 		s.Errors += one.errors
 	}
 	return s, cmp.Or(errWarm, errWindow, err, errSample)
-}
-
-// catchUp rebuilds the view, while every key has one entry. The Tx view is too slow for that, so it
-// runs for one window, and the pipeline then completes the view.
-func (r run) catchUp(ctx context.Context, name string) (s load.Sample, err error) {
-	if name == pipelineTx {
-		s, err = r.sweep(ctx, r.named(pipelineTx), r.window.Measure)
-	}
-	whole, errWhole := r.sweep(ctx, r.named(pipeline), 10*time.Minute)
-	if name == pipeline {
-		s = whole
-	}
-	return s, errors.Join(err, errWhole)
-}
-
-func (r run) sweep(ctx context.Context, by contender, limit time.Duration) (s load.Sample, err error) {
-	if err := r.rewind(ctx); err != nil {
-		return s, err
-	}
-	err = by.with(ctx, catchUp, func(c *client, p []process) (err error) {
-		var keys atomic.Uint64
-		s, err = r.sample(ctx, c, &keys, func() {
-			ctx, cancel := context.WithTimeout(ctx, limit)
-			defer cancel()
-			var seen sync.Map // A key may be listed again just before its visit ends.
-			p[0].sweep(ctx, func(key string) {
-				if _, again := seen.LoadOrStore(key, true); !again && keys.Add(1) == uint64(r.accounts) {
-					cancel()
-				}
-			})
-		})
-		return err
-	})
-	return s, err
 }

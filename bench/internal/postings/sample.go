@@ -10,9 +10,6 @@ import (
 	"github.com/goferry/goferry/bench/internal/load"
 )
 
-// The names of the counts that hold the CPU time per entry.
-const clientTime, serverTime = "client µs", "server µs"
-
 // meter is a reading of all counters.
 type meter struct {
 	at                                  time.Time
@@ -20,12 +17,10 @@ type meter struct {
 	client                              time.Duration
 }
 
-// sample measures what happens while wait runs. Its counts are per entry, and 0 if the database has none.
+// sample measures what happens while wait runs. Its counts are per entry.
 func (r run) sample(ctx context.Context, c *client, entries *atomic.Uint64, wait func()) (load.Sample, error) {
 	read := func() (m meter, err error) {
-		if r.written != nil {
-			m.transactions, m.bytes, err = r.written(ctx)
-		}
+		m.transactions, m.bytes, err = r.written(ctx)
 		m.at, m.entries, m.trips, m.client = time.Now(), int64(entries.Load()), c.Trips.Load(), load.CPU()
 		return m, err
 	}
@@ -40,7 +35,7 @@ func (r run) sample(ctx context.Context, c *client, entries *atomic.Uint64, wait
 		PerSecond: float64(b.entries-a.entries) / b.at.Sub(a.at).Seconds(),
 		Counts: map[string]float64{
 			"trips": per(b.trips - a.trips), "transactions": per(b.transactions - a.transactions), "bytes": per(b.bytes - a.bytes),
-			clientTime: per((b.client - a.client).Microseconds()), serverTime: per(serverCPU().Microseconds()),
+			"client µs": per((b.client - a.client).Microseconds()), "server µs": per(serverCPU().Microseconds()),
 			"total heap MB": float64(heap[0].Value.Uint64()) / 1e6,
 		},
 	}, errors.Join(errBefore, errAfter)

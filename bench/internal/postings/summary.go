@@ -33,22 +33,6 @@ func summarizePostgres(t *report.Tables, r suite.Result) {
 	}
 }
 
-func summarizePostings(t *report.Tables, r suite.Result) {
-	main := t.Row("workload", r.Title()) // Its table comes first, although the backfill runs first.
-	for _, c := range r.Contenders {
-		switch {
-		case r.Workload == catchUp.name:
-			t.Row("backfill, entries/s", r.Database).Set(headings[c], r.Rate(c))
-		case r.Workload != besideStuck.name:
-			main.Set(headings[c], cell(r, c))
-		case c == serviceStuck:
-			row := t.Row("beside 1,000 stuck keys", r.Database)
-			row.Set("throughput, to that without them", r.Ratio(c))
-			row.Set("errors", r.Errors(c))
-		}
-	}
-}
-
 // cell returns the throughput of a contender, its p99 in milliseconds, and its errors if it had any.
 func cell(r suite.Result, contender string) string {
 	text := fmt.Sprintf("%vx (%v)", r.Ratio(contender), r.P99(contender))
@@ -64,22 +48,6 @@ func errorsOf(r suite.Result, contender string) string {
 		return fmt.Sprintf(", %d errors", n)
 	}
 	return ""
-}
-
-func summarizeFeatures(t *report.Tables, r suite.Result) {
-	row := t.Row("workload", r.Workload)
-	row.Set("baseline", r.Contenders[0])
-	for i, c := range r.Contenders {
-		row.Set([]string{"its entries/s", "ratio"}[i], cell(r, c))
-	}
-}
-
-func summarizeLatency(t *report.Tables, r suite.Result) {
-	workload, network := splitNetwork(r.Workload)
-	row := t.Row("p50 (p99) in ms", workload)
-	for _, c := range r.Contenders {
-		row.Set(headings[c]+network, fmt.Sprintf("%v (%v)%s", r.P50(c), r.P99(c), errorsOf(r, c)))
-	}
 }
 
 // summarizeSustained adds a column for each round, because the indexes grow from round to round.

@@ -6,8 +6,6 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"time"
-
-	"github.com/goferry/goferry/backends/faults"
 )
 
 // workload is a pattern of requests.
@@ -17,10 +15,8 @@ type workload struct {
 	callers    int // 0 means defaultCallers.
 	processes  int // 0 means one.
 	delay      time.Duration
-	faults     *faults.Faults // of the service, or nil
-	contenders []string       // Nil means those of the database.
+	contenders []string // Nil means those of the database.
 	transfer   bool
-	rate       int  // Requests per second, or 0 if each caller sends as fast as it can.
 	drained    bool // The window ends when the callers have stopped and the processes have settled.
 	entries    int  // Unless 0, the window ends after so many entries per account.
 }
@@ -31,19 +27,10 @@ var (
 	hot     = workload{name: "one hot key", keys: oneKey}
 	single  = workload{name: "one caller", keys: uniformKeys, callers: 1}
 	shared  = workload{name: "four instances on one key", keys: oneKey, processes: 4}
-	catchUp = workload{name: "catching up", contenders: []string{pipeline, pipelineTx}}
 
-	sustained     = workload{name: "sustained load", keys: uniformKeys, entries: 10}.of(service)
-	transfers     = workload{name: "transfers", keys: uniformKeys, drained: true, transfer: true}.of(transaction, service)
-	deposits      = workload{name: "deposits with Messages set", keys: uniformKeys, drained: true}.of(service, withMessages)
-	manyViews     = workload{name: "ten TxViews", keys: uniformKeys, drained: true}.of(service, tenViews)
-	subscription  = workload{name: "one Subscription", keys: uniformKeys, drained: true}.of(noView, oneSubscriber)
-	subscriptions = workload{name: "three Subscriptions", keys: uniformKeys, drained: true}.of(noView, subscribed)
+	sustained = workload{name: "sustained load", keys: uniformKeys, entries: 10}.of(service)
+	transfers = workload{name: "transfers", keys: uniformKeys, drained: true, transfer: true}.of(transaction, service)
 )
-
-func openLoop(rate int) workload {
-	return workload{name: fmt.Sprint(rate, " requests/s"), keys: uniformKeys, rate: rate}.of(transaction, service)
-}
 
 func (w workload) of(contenders ...string) workload {
 	w.contenders = contenders
