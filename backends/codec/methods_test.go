@@ -36,6 +36,9 @@ type (
 	// twoFaced must be written by MarshalText, as it is where it has no address.
 	twoFaced struct{ label }
 
+	// nullable marshals itself, as the optional strings of many libraries do.
+	nullable struct{ text string }
+
 	// unwritten has fields that encoding/json skips, beside one that makes the codec search the value.
 	unwritten struct {
 		Name    nullable
@@ -52,6 +55,9 @@ type (
 	}
 	Patterns struct{ Inner pattern }
 )
+
+func (n nullable) MarshalJSON() ([]byte, error)     { return json.Marshal(n.text) }
+func (n *nullable) UnmarshalJSON(text []byte) error { return json.Unmarshal(text, &n.text) }
 
 func (u union) MarshalJSON() ([]byte, error) {
 	return json.Marshal(map[string]any{"customer": u.variant})
