@@ -33,7 +33,7 @@ shop: ## two times EACH=5000 histories of two services with every feature on
 
 seeds: ## the tests of Sheets whose seed is otherwise fixed, with new seeds
 	RAPID_CHECKS=200 .ci/go-test -C backends/sheets -count=1 -timeout=20m -run '^TestSimulation$$' . ./tables
-	.ci/go-test -C backends/sheets -count=1 -timeout=20m -run '^(TestConformance|TestWriteThroughConformance)$$' ./sheetstore -args -seed=0 -through
+	.ci/go-test -C backends/sheets -count=1 -timeout=20m -run '^(TestConformance|TestOutboxConformance)$$' ./sheetstore -args -seed=0 -through
 
 formal: ## model-check the specifications with TLC (needs java and python3)
 	formal/run
