@@ -1,6 +1,7 @@
 package load
 
 import (
+	"fmt"
 	"os"
 	"time"
 
@@ -36,7 +37,15 @@ func isPostgres(pid int32) bool {
 	return name == "postgres"
 }
 
+// cpuSeconds prefers the nanoseconds of Linux's scheduler, because the portable figure has steps of 10 ms for each process.
 func cpuSeconds(pid int32) float64 {
+	if text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid)); err == nil {
+		var running time.Duration
+		if _, err := fmt.Sscan(string(text), &running); err == nil {
+			return running.Seconds()
+		}
+	}
+
 	times, err := (&process.Process{Pid: pid}).Times()
 	if err != nil {
 		return 0

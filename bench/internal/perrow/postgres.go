@@ -42,22 +42,41 @@ var Postgres = suite.Section{
 // summarizePostgres gives rates instead of ratios, because there are two baselines.
 func summarizePostgres(t *report.Tables, r suite.Result) {
 	row := t.Row(r.Database, r.Workload)
-	for _, c := range r.Contenders {
-		cell := r.Rate(c).String()
-		if baselines[c] != nil {
-			cell += fmt.Sprintf(" [%.0f]", r.Count(c, suite.PoolSize).Median())
+	byHand := fastestByHand(r)
+	for _, column := range []struct{ heading, contender string }{
+		{oneStatement, oneStatement}, {transaction, transaction}, {"by hand", byHand}, {opened, opened},
+	} {
+		if r.Samples[column.contender] != nil {
+			row.Set(column.heading, rateOf(r, column.contender))
 		}
-		if r.Errors(c) > 0 {
-			cell += fmt.Sprintf(", %d failed", r.Errors(c))
-		}
-		row.Set(c, cell)
 	}
 
-	for _, c := range []string{oneStatement, opened} {
-		if r.Samples[c] != nil {
-			row.Set(c+": server µs", r.Count(c, serverTime))
+	if r.Samples[oneStatement] != nil && r.Samples[byHand] != nil && r.Samples[opened] != nil {
+		used := func(contender string) float64 { return r.Count(contender, serverTime).Median() }
+		row.Set(serverTime, fmt.Sprintf("%.0f / %.0f / %.0f", used(oneStatement), used(byHand), used(opened)))
+	}
+}
+
+// rateOf returns a contender's rate, with its pool if it is a baseline, and its failures if it had any.
+func rateOf(r suite.Result, contender string) string {
+	cell := r.Rate(contender).String()
+	if baselines[contender] != nil {
+		cell += fmt.Sprintf(" [%.0f]", r.Count(contender, suite.PoolSize).Median())
+	}
+	if r.Errors(contender) > 0 {
+		cell += fmt.Sprintf(", %d failed", r.Errors(contender))
+	}
+	return cell
+}
+
+// fastestByHand returns the group commit with the highest median rate, or "" if none has run.
+func fastestByHand(r suite.Result) (fastest string) {
+	for _, way := range []string{alone, waiting, skipping} {
+		if r.Samples[way] != nil && (fastest == "" || r.Rate(way).Median() > r.Rate(fastest).Median()) {
+			fastest = way
 		}
 	}
+	return fastest
 }
 
 // drawPostgres divides the published rates, so that a reader can check the chart against the table.

@@ -19,11 +19,16 @@ func resultWithRates(database string, rates map[string]float64) suite.Result {
 	return r
 }
 
-func TestTheTableHasRatesPoolsAndTheServersTime(t *testing.T) {
+func TestTheTableHasTheFastestGroupCommit(t *testing.T) {
 	t.Parallel()
-	var tables report.Tables
-	Postgres.Summary(&tables, resultWithRates(onLoopback, map[string]float64{oneStatement: 310, opened: 900}))
-	assert.Contains(t, tables.String(), "310 [4] |", "900 |", "31.0 |", "90.0 |")
+	for _, rates := range []map[string]float64{
+		{oneStatement: 310, opened: 900, waiting: 1000, skipping: 500},
+		{oneStatement: 310, opened: 900, waiting: 500, skipping: 1000},
+	} {
+		var tables report.Tables
+		Postgres.Summary(&tables, resultWithRates(onLoopback, rates))
+		assert.Contains(t, tables.String(), "310 [4] |", "1000 |", "900 |", "31 / 100 / 90 |")
+	}
 }
 
 func TestTheChartHasGainsAndLossesOnOneAxis(t *testing.T) {
