@@ -27,11 +27,6 @@ import (
 type Program struct {
 	Root     string // The path from the program's folder to the root of the repository.
 	Sections []suite.Section
-
-	// Against returns the section that compares the builds that BuildWorkers puts in dir.
-	// If it is nil, the program has no flag -against.
-	Against      func(dir string) suite.Section
-	BuildWorkers func(dir, commit string) error
 }
 
 // settings are the values of the flags.
@@ -40,9 +35,9 @@ type settings struct {
 
 	suite.Filter
 	suite.Config
-	dir, against, profile string
-	write, asJSON         bool
-	duration              time.Duration
+	dir, profile  string
+	write, asJSON bool
+	duration      time.Duration
 }
 
 // Main runs the program with the arguments of the process, and exits if it fails.
@@ -78,27 +73,21 @@ func (p Program) parse(args []string) (o settings, err error) {
 		names = append(names, s.Name)
 	}
 	list(&o.Sections, "section", "run these `sections`, of "+strings.Join(names, ","))
-	list(&o.Databases, "only", "use these `databases`, of sqlite,postgres,postgres-1ms,postgres-tuned,mongodb,mongodb-sharded,etcd,etcd1,memory")
+	list(&o.Databases, "only", "use these `databases`, of sqlite,postgres,postgres-1ms,postgres-tuned,etcd,etcd1,memory")
 	list(&o.Workloads, "cells", "run these `workloads`, such as 'seq1,one hot key'")
 	list(&o.Contenders, "contenders", "run these `contenders`, such as 'transaction,goferry service'")
 	flags.IntVar(&o.Rounds, "rounds", 0, "the number of interleaved rounds; 0 is the section's default")
 	flags.DurationVar(&o.duration, "measure", 0, "how long a round measures; 0 is the section's default")
 	flags.IntVar(&o.Accounts, "accounts", 0, "postings: the number of accounts; 0 is the section's default")
-	flags.IntVar(&o.Callers, "callers", 32, "retention: the number of callers")
-	flags.IntVar(&o.Keys, "keys", 32, "retention: the number of busy keys")
-	flags.DurationVar(&o.Period, "period", 20*time.Second, "retention-throughput: Retention.IDs")
 	flags.BoolVar(&o.Quick, "quick", false, "one short round, to see that everything runs")
 	flags.BoolVar(&o.write, "write", false, "update the published tables")
 	flags.BoolVar(&o.asJSON, "json", false, "write every sample to standard output as JSON, and the tables to standard error")
 	flags.StringVar(&o.dir, "dir", os.TempDir(), "keep the databases in this `folder`, whose disk is measured with them")
-	if p.Against != nil {
-		flags.StringVar(&o.against, "against", "", "compare the service with a build of this `commit`")
-	}
 	flags.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile to this `file`; rounds have the label contender")
 	_ = flags.Parse(args) // It exits on an error.
 	partial := ""
 	flags.Visit(func(f *flag.Flag) {
-		if !slices.Contains([]string{"write", "section", "rounds", "json", "dir", "against", "cpuprofile"}, f.Name) {
+		if !slices.Contains([]string{"write", "section", "rounds", "json", "dir", "cpuprofile"}, f.Name) {
 			partial = f.Name
 		}
 	})
@@ -107,12 +96,10 @@ func (p Program) parse(args []string) (o settings, err error) {
 		return o, fmt.Errorf("unexpected argument %q: select with -section", flags.Arg(0))
 	case o.Accounts < 0 || o.Accounts == 1:
 		return o, fmt.Errorf("-accounts %d: want at least 2", o.Accounts)
-	case o.Rounds < 0 || o.Callers < 1 || o.Keys < 1 || o.Period <= 0:
-		return o, errors.New("-rounds, -callers, -keys and -period must be positive")
+	case o.Rounds < 0:
+		return o, errors.New("-rounds must not be negative")
 	case o.write && partial != "":
 		return o, fmt.Errorf("-write needs a complete run, so it excludes -%s", partial)
-	case o.against == "" && slices.Contains(o.Sections, "against"):
-		return o, errors.New("-section against needs -against COMMIT")
 	}
 	return o, nil
 }
@@ -122,20 +109,12 @@ func (o settings) run(ctx context.Context, stdout io.Writer) (err error) {
 		return err
 	}
 	defer os.RemoveAll(o.dir)
-	chosen := o.program.Sections
-	if o.against != "" {
-		o.Sections, chosen = []string{"against"}, []suite.Section{o.program.Against(o.dir)}
-	}
-	if chosen, err = o.Apply(chosen); err != nil {
+	chosen, err := o.Apply(o.program.Sections)
+	if err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(chosen, func(s suite.Section) bool { return o.Rounds > 0 && o.Rounds < s.Rounds }); i >= 0 && o.write {
 		return fmt.Errorf("-write needs at least %d rounds of %s", chosen[i].Rounds, chosen[i].Name)
-	}
-	if o.against != "" {
-		if err := o.program.BuildWorkers(o.dir, o.against); err != nil {
-			return err
-		}
 	}
 	if o.profile != "" {
 		file, err := os.Create(o.profile)
