@@ -2,6 +2,7 @@ package share
 
 import (
 	"context"
+	"time"
 
 	"github.com/goferry/goferry/internal/base/lazy"
 )
@@ -37,10 +38,11 @@ func (t *Ticket[T]) Notify(answer error) { t.member.answer <- answer }
 // most once.
 func (t *Ticket[T]) Abandon() { t.group.abandon(&t.member) }
 
-// Await returns the next answer, or the error of ctx. A ticket that is abandoned before its call gets no answer. Like
-// [Group.Do], Await avoids calling Done for a short wait.
-func (t *Ticket[T]) Await(ctx context.Context) error {
-	if lazy.Patient(ctx, maxLazyWait) {
+// Await returns the next answer, or the error of ctx, to which it adds deadline unless that is zero. A ticket that is abandoned
+// before its call gets no answer. Like [Group.Do], Await avoids calling Done for a short wait.
+func (t *Ticket[T]) Await(ctx context.Context, deadline time.Time) error {
+	hasTime := deadline.IsZero() || time.Until(deadline) > maxLazyWait
+	if hasTime && lazy.Patient(ctx, maxLazyWait) {
 		t.group.mu.Lock()
 		tick := t.group.nextTickLocked()
 		t.group.mu.Unlock()
@@ -50,6 +52,12 @@ func (t *Ticket[T]) Await(ctx context.Context) error {
 			return answer
 		case <-tick:
 		}
+	}
+
+	if !deadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
 	}
 
 	select {

@@ -11,6 +11,8 @@ import (
 	"github.com/goferry/goferry/internal/store/share"
 )
 
+var noDeadline time.Time
+
 func enqueue(g *share.Group[time.Duration], op time.Duration) *share.Ticket[time.Duration] {
 	ticket := new(share.Ticket[time.Duration])
 	g.Enqueue(ticket, op)
@@ -27,13 +29,13 @@ func TestTicketsShareACallUnlessTheyAreAbandoned(t *testing.T) {
 		queued[1].Abandon()
 		running.Abandon()
 
-		assert.ErrorIs(t, running.Await(t.Context()), context.Canceled)
-		assert.NoError(t, queued[0].Await(t.Context()))
-		assert.NoError(t, queued[2].Await(t.Context()))
+		assert.ErrorIs(t, running.Await(t.Context(), noDeadline), context.Canceled)
+		assert.NoError(t, queued[0].Await(t.Context(), noDeadline))
+		assert.NoError(t, queued[2].Await(t.Context(), noDeadline))
 		assert.EqualSlices(t, *sizes, []int{1, 2})
 
 		g.Close()
-		assert.ErrorIs(t, enqueue(g, 0).Await(t.Context()), share.ErrClosed)
+		assert.ErrorIs(t, enqueue(g, 0).Await(t.Context(), noDeadline), share.ErrClosed)
 	})
 }
 
@@ -48,8 +50,8 @@ func TestANotificationPrecedesTheResultAndBlocksNoWorker(t *testing.T) {
 		synctest.Wait()
 		g.Close()
 
-		assert.ErrorIs(t, ticket.Await(t.Context()), share.ErrAlone)
-		assert.NoError(t, ticket.Await(t.Context()))
+		assert.ErrorIs(t, ticket.Await(t.Context(), noDeadline), share.ErrAlone)
+		assert.NoError(t, ticket.Await(t.Context(), noDeadline))
 	})
 }
 
@@ -66,13 +68,16 @@ func (c *countingDone) Done() <-chan struct{} {
 
 func TestAPatientTicketWatchesItsContextOnlyInALongWait(t *testing.T) {
 	for name, test := range map[string]struct {
-		call      time.Duration
-		answered  bool
-		doneCalls int
+		call     time.Duration
+		limit    time.Duration
+		answered bool
+		watches  bool
 	}{
-		"short":               {time.Millisecond, true, 0},
-		"long":                {time.Second, true, 1},
-		"beyond the deadline": {time.Hour, false, 1},
+		"short":                {time.Millisecond, time.Second, true, false},
+		"long":                 {time.Second, 0, true, true},
+		"beyond the deadline":  {time.Hour, 0, false, true},
+		"beyond a long limit":  {2 * time.Second, time.Second, false, true},
+		"beyond a short limit": {100 * time.Millisecond, time.Millisecond, false, true},
 	} {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			g, _ := sleeping(share.Config[time.Duration]{})
@@ -85,8 +90,13 @@ func TestAPatientTicketWatchesItsContextOnlyInALongWait(t *testing.T) {
 			ticket := enqueue(g, test.call)
 			defer ticket.Abandon()
 
-			assert.Equal(t, ticket.Await(ctx) == nil, test.answered)
-			assert.Equal(t, ctx.calls, test.doneCalls)
+			deadline := noDeadline
+			if test.limit > 0 {
+				deadline = time.Now().Add(test.limit)
+			}
+
+			assert.Equal(t, ticket.Await(ctx, deadline) == nil, test.answered)
+			assert.Equal(t, ctx.calls > 0, test.watches)
 		})
 	}
 }
