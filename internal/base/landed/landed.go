@@ -14,6 +14,7 @@ type Slot[R any, ID comparable, S any] struct {
 	stepper any
 	memory  any
 
+	onProvide      OnProvide[R]
 	startsFromZero bool
 }
 
