@@ -42,6 +42,19 @@ func (e *storingEngine) Read(_ context.Context, key string) (durable.StoredRecor
 	return e.records[key], nil
 }
 
+// List returns the pending keys, which is the only listing that a Store asks for.
+func (e *storingEngine) List(context.Context, durable.Listing, string) (keys []string, next string, err error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+
+	for key, record := range e.records {
+		if record.Behind {
+			keys = append(keys, key)
+		}
+	}
+	return keys, "", nil
+}
+
 func (e *storingEngine) Rows(_ context.Context, key string) ([]durable.StoredRow, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

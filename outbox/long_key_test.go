@@ -12,13 +12,15 @@ import (
 func TestALongKeyIsCutInErrorsAndLogs(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var log strings.Builder
-		same := func(text string) string { return text }
-		unstorable := func(state int, _ string) (int, string, error) { return state, "\xff", nil }
+		unstorable := func(state Account, _ Payment) (Account, Receipt, error) {
+			return state, Receipt{Payment: Payment{ID: "\xff"}}, nil
+		}
+		longKey := func(Payment) string { return strings.Repeat("x", 100_000) }
 		options := outbox.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}
-		write := outbox.New(func(string) string { return "id" }, unstorable, outbox.Config{})
-		o := assert.Value(outbox.Open(write, outbox.InMemory[string](), same, options))
+		write := outbox.New(Payment.Ident, unstorable, outbox.Config{})
+		o := assert.Value(outbox.Open(write, outbox.InMemory[Receipt](), longKey, options))
 
-		_, err := o.Submit(t.Context(), strings.Repeat("x", 100_000))
+		_, err := o.Submit(t.Context(), Payment{ID: "id"})
 		assert.Must(t, o.Close(t.Context()))
 
 		assert.ErrorContains(t, err, "bytes more")

@@ -17,11 +17,11 @@ import (
 
 // buggyTable calls run with the name of a method, before that method.
 type buggyTable struct {
-	outbox.Table[int]
+	outbox.Table[slip]
 	run func(function string)
 }
 
-func (b buggyTable) Insert(ctx context.Context, key string, entries []outbox.Entry[int]) []error {
+func (b buggyTable) Insert(ctx context.Context, key string, entries []outbox.Entry[slip]) []error {
 	b.run("Insert")
 	return b.Table.Insert(ctx, key, entries)
 }
@@ -48,18 +48,18 @@ func TestTheLoggerLearnsWhereAFunctionHasPanicked(t *testing.T) {
 					panic("bug")
 				}
 			}
-			id := func(input string) string { run("ID"); return input }
-			key := func(string) string { run("key"); return "k" }
-			step := func(state []int, _ string) ([]int, int, error) { run("step"); return state, 0, nil }
+			id := func(o order) string { run("ID"); return o.ID }
+			key := func(order) string { run("key"); return "k" }
+			step := func(state shop, _ order) (shop, slip, error) { run("step"); return state, slip{}, nil }
 
 			log := &logLines{}
 			options := outbox.Options{Logger: slog.New(slog.NewTextHandler(log, nil))}
-			table := buggyTable{outbox.InMemory[int](), run}
+			table := buggyTable{outbox.InMemory[slip](), run}
 			o := assert.Value(outbox.Open(outbox.New(id, step, outbox.Config{}), table, key, options))
 			defer o.Close(t.Context())
 
 			// The state is not flat, so a batch of two goes through the stepper.
-			o.SubmitAll(t.Context(), []string{"a", "b"})
+			o.SubmitAll(t.Context(), []order{{ID: "a"}, {ID: "b"}})
 
 			lines := 1
 			if message == "batch failed" {

@@ -11,7 +11,6 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
-	"github.com/goferry/goferry/sim"
 )
 
 func TestAnOpenOutbox_DiffersOnlyInTheDefaultOfItsCache(t *testing.T) {
@@ -64,10 +63,7 @@ func TestTheTableDecidesTheWrites(t *testing.T) {
 		"Open": func(t *testing.T, on table) {
 			assert.Value(newLedger(t, on, outbox.Config{}).open(outbox.Options{}).Submit(t.Context(), payIn))
 		},
-		"the kit": func(t *testing.T, on table) {
-			kit := sim.ForOutbox(func(*testing.T) table { return on }, outbox.Config{}, outboxtest.ReceiptOf)
-			assert.NoError(t, kit.Play(on, sim.Scenario{Writers: []string{"a"}}, sim.Script()).Err)
-		},
+		"the kit": outboxtest.PlayOneBatch,
 	}
 	tables := map[string]struct {
 		open func() (on table, requests func() string)

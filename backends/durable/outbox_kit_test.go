@@ -116,8 +116,8 @@ func TestAnOutboxGuessesOnlyWhileRequestsAreRoutedByKey(t *testing.T) {
 		t.Errorf("%d of %d batches have guessed wrongly", guesses.Failed.Load(), batches)
 	}
 
-	// Each key needs one write to notice the other process, and one to see that it has left.
-	for range 3 {
+	// Each key needs one write to notice the other process. Then each process pauses for up to 256 writes, 25 in each pass.
+	for range 13 {
 		guesses.Landed.Store(0)
 		for key := range keys {
 			pay(key%2, key)

@@ -22,21 +22,16 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"serve and write logs":    serving(writeLogs),
 	"serve and write shown":   serving(writeShown),
 	"serve and write batches": serving(writeBatches),
-	"serve and write through": serving(writeReceipts),
+	"serve and write outbox":  serving(writeReceipts),
 	"serve and write cached":  serving(writeCachedReceipts),
-	"serve and write shared":  serving(writeSharedReceipts),
 	"write long":              childLongLog,
 	"migrate":                 childMigrate,
 	"freeze":                  childFreeze,
 
-	"table in two steps":     connecting(tableKits["table in two steps"].writeForever),
-	"table with no options":  connecting(tableKits["table with no options"].writeForever),
-	"table with a cache":     connecting(tableKits["table with a cache"].writeForever),
-	"table with shared keys": connecting(tableKits["table with shared keys"].writeForever),
-	"table as under Open":    connecting(tableKits["table as under Open"].writeForever),
-
-	"Open on a kind":  connecting(receiptStores["kind"].payForever),
-	"Open on a table": connecting(receiptStores["table"].payForever),
+	"table in two writes":  connecting(tableKits["table in two writes"].writeForever),
+	"table without rounds": connecting(tableKits["table without rounds"].writeForever),
+	"table in rounds":      connecting(tableKits["table in rounds"].writeForever),
+	"table with a cache":   connecting(tableKits["table with a cache"].writeForever),
 }
 
 // child returns a command that runs one of children in another process.

@@ -60,17 +60,17 @@ func TestPooler(t *testing.T) {
 				t.Parallel()
 				db := open(t, newPool(t, pooler.ConnString("postgres"), set), newSchema(t))
 				checksCachedIDs(t, db)
-				commitsWhileRowsAreLocked(t, db, writeThrough)
+				commitsWhileRowsAreLocked(t, db, withoutRound)
 				rejectsRows(t, db, addRowCheck, dropRowCheck)
 			})
-			t.Run("shared keys", func(t *testing.T) {
+			t.Run("rounds", func(t *testing.T) {
 				t.Parallel()
 				config := newSchema(t)
 				var fleet []*replica
 				for range 3 {
-					fleet = append(fleet, newReplica(t, open(t, newPool(t, pooler.ConnString("postgres"), set), config), sharedKeys, 0))
+					fleet = append(fleet, newReplica(t, open(t, newPool(t, pooler.ConnString("postgres"), set), config), 0))
 				}
-				commitsWhileRowsAreLocked(t, fleet[0].db, sharedKeys)
+				commitsWhileRowsAreLocked(t, fleet[0].db, inRound)
 				assert.Equal(t, runFleet(t, 10, fleet...), 0)
 			})
 			t.Run("outbox.Open", func(t *testing.T) {

@@ -39,7 +39,7 @@ func TestAnOutboxLeavesTheLoggerOfItsStoreAlone(t *testing.T) {
 	s := newStockTable(t, plainMovements, nil)
 	loggedByOutbox(t, s.store, func(*outbox.Outbox[int, movement, movement]) {})
 
-	logged := loggedDuring(func() { _, _ = s.submit(outbox.Config{}, "k", movement{ID: "bad", Warehouse: 9}) })
+	logged := loggedDuring(func() { _, _ = s.submit("k", movement{ID: "bad", Warehouse: 9}) })
 	wantOneWarning(t, logged, "a table refuses inputs")
 }
 

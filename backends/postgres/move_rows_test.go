@@ -70,9 +70,9 @@ func movePipeline(config outbox.Config) outbox.Pipeline[int, string, movedRow] {
 	return outbox.New(func(id string) string { return id }, step, config)
 }
 
-func (s moveScene) add(table outbox.Table[movedRow], config outbox.Config, key string, ids ...string) []outbox.Outcome[movedRow] {
+func (s moveScene) add(table outbox.Table[movedRow], key string, ids ...string) []outbox.Outcome[movedRow] {
 	s.t.Helper()
-	outcomes, err := movePipeline(config).Provide(table).Call(s.t.Context(), key, ids)
+	outcomes, err := movePipeline(outbox.Config{}).Provide(table).Call(s.t.Context(), key, ids)
 	assert.Must(s.t, err)
 	return outcomes
 }
@@ -80,7 +80,7 @@ func (s moveScene) add(table outbox.Table[movedRow], config outbox.Config, key s
 // wantDuplicates retries the first IDs of key, which must be in their order.
 func (s moveScene) wantDuplicates(table outbox.Table[movedRow], key string, ids ...string) {
 	s.t.Helper()
-	for i, outcome := range s.add(table, writeThrough, key, ids...) {
+	for i, outcome := range s.add(table, key, ids...) {
 		assert.NoError(s.t, outcome.Err)
 		assert.Equal(s.t, outcome.Result.Duplicate, true)
 		assert.Equal(s.t, outcome.Result.Row.OnHand, 5*(i+1))
@@ -110,8 +110,8 @@ func TestTableMoveKeepsStatesAndRows(t *testing.T) {
 	run(t, s.pool, `ALTER TABLE movement ADD n serial; INSERT INTO goferry.view_row VALUES ('other', 'k', 'z', 1, '\xff')`)
 
 	ids := []string{"z", `'é\`, "both", "waiting"}
-	s.add(s.old, outbox.Config{}, "k", ids[:2]...)
-	both := s.add(moveRefusing{s.old}, outbox.Config{}, "k", ids[2:]...)[0].Result.Row
+	s.add(struct{ outbox.Table[movedRow] }{s.old}, "k", ids[:2]...)
+	both := s.add(moveRefusing{s.old}, "k", ids[2:]...)[0].Result.Row
 	assert.Must(t, s.old.Insert(t.Context(), "k", []outbox.Entry[movedRow]{{ID: "both", Row: both}})[0])
 	run(t, s.pool, "CLUSTER goferry.view_row USING view_row_pkey") // Now only seq has their order.
 
@@ -125,7 +125,7 @@ func TestTableMoveKeepsStatesAndRows(t *testing.T) {
 	table := s.openTable()
 	assert.Equal(t, s.value("SELECT string_agg(key, ' ') FROM goferry.record WHERE behind"), "k")
 	s.wantDuplicates(table, "k", ids...)
-	s.add(table, writeThrough, "k", "new")
+	s.add(table, "k", "new")
 	assert.Equal(t, s.value(inOrder), `z:5 'é\:10 both:15 waiting:20 new:25`)
 }
 
@@ -133,13 +133,13 @@ func TestTableMoveRepairsAStrayKey(t *testing.T) {
 	t.Parallel()
 	s := newMoveScene(t)
 	table := s.openTable()
-	good := s.add(table, writeThrough, "good", "a")[0].Result.Row
+	good := s.add(table, "good", "a")[0].Result.Row
 
-	s.add(s.old, writeThrough, "stray", "a")
-	s.add(moveRefusing{s.old}, outbox.Config{}, "waiting", "a")
+	s.add(s.old, "stray", "a")
+	s.add(moveRefusing{s.old}, "waiting", "a")
 	assert.Must(t, s.old.Insert(t.Context(), "good", []outbox.Entry[movedRow]{{ID: "a", Row: good}})[0])
 
-	for _, config := range []outbox.Config{{}, writeThrough, judgingConfigs["cache"], sharedKeys} {
+	for _, config := range []outbox.Config{{}, fromCache.config} {
 		_, err := movePipeline(config).Provide(table).Call(t.Context(), "stray", []string{"a"})
 		assert.ErrorContains(t, err, "docs/rows.md#moving-rows-to-a-typed-table")
 	}
@@ -157,7 +157,7 @@ func TestTableMoveChangesNothingIfItFails(t *testing.T) {
 	t.Parallel()
 	s := newMoveScene(t)
 	s.openTable() // Its claim must stay too.
-	s.add(s.old, writeThrough, "007", "a", "b")
+	s.add(s.old, "007", "a", "b")
 
 	wantFailure := func(message string, edits ...string) {
 		t.Helper()

@@ -3,7 +3,6 @@ package postgres_test
 import (
 	"context"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,7 +16,7 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// These tests check what outbox.Open implies for a process that has its keys to itself.
+// These tests check outbox.Open in a process that has its keys to itself.
 
 // tripCounter is a store in a bubble, where no sweep begins and no step is late during a batch.
 type tripCounter struct {
@@ -63,7 +62,6 @@ func TestOpenOutboxRoundTrips(t *testing.T) {
 		want     int64
 	}{
 		"empty Config":        {paymentsWith(outbox.Config{}), 4, 1},
-		"SharedKeys":          {paymentsWith(sharedKeys), 4, 1},
 		"Window":              {paymentsWith(outbox.Config{Window: 3}), 4, 1},
 		"StartFrom":           {outbox.StartFrom(paymentsWith(outbox.Config{}), zeroState), 4, 1},
 		"negative CacheBytes": {paymentsWith(outbox.Config{CacheBytes: -1}), 4, 2},
@@ -90,10 +88,9 @@ func TestOpenOutboxChangesNoOtherPipelineOfItsTable(t *testing.T) {
 		write paymentPipeline
 		want  int64
 	}{
-		"the same pipeline":   {opened, 3},
-		"SharedKeys alone":    {paymentsWith(sharedKeys), 2},
+		"the same pipeline":   {opened, 2},
 		"negative CacheBytes": {paymentsWith(outbox.Config{CacheBytes: -1}), 2},
-		"with a cache":        {paymentsWith(sharedAndCached), 1},
+		"with a cache":        {paymentsWith(outboxtest.Cached), 1},
 	}
 
 	onEachStore(t, func(t *testing.T, storeOf receiptsOf) {
@@ -102,9 +99,6 @@ func TestOpenOutboxChangesNoOtherPipelineOfItsTable(t *testing.T) {
 			c.wantPerBatch(t, 1, func(id string) { payCents(t, payments, id) })
 
 			for key, other := range others {
-				if key == "the same pipeline" && strings.HasSuffix(t.Name(), "/table") {
-					other.want = 2 // A typed table always takes one write.
-				}
 				c.wantPerBatch(t, other.want, func(id string) {
 					assert.Value(other.write.Provide(c.store).Call(t.Context(), key, []outboxtest.Payment{{ID: id}}))
 				})

@@ -2,18 +2,12 @@ package postgres_test
 
 import (
 	"crypto/rand"
-	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 
-	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/goferry/goferry/backends/internal/storetest"
-	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/suites/ordertest"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
-	"github.com/goferry/goferry/outbox"
 )
 
 func TestRowsAreTheIndex_Outbox(t *testing.T) {
@@ -41,29 +35,6 @@ func TestOrderAfterALostReply_WithinABatch(t *testing.T) {
 	ordertest.Outboxes(t, db.Kind("outbox"))
 	ordertest.Outboxes(t, ensureTable[ordertest.Line](db, "lines", "(key text, id text, text text, at timestamptz, PRIMARY KEY (key, id))"))
 	ordertest.Logs(t, db.Kind("log"))
-}
-
-// The record and the rows are read together, so a batch takes one read, one commit and one projection.
-func TestRoundTripsOfAnOutbox(t *testing.T) {
-	t.Parallel()
-	config := newSchema(t)
-	config.LockTimeout = storetest.Patience
-
-	synctest.Test(t, func(t *testing.T) {
-		var sent statements
-		pool := newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) { c.ConnConfig.Tracer = &sent })
-		store := outbox.OnEngine[outboxtest.Receipt](open(t, pool, config).Kind("test"))
-		write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{}).Provide(store)
-		synctest.Wait()
-
-		var trips []int64
-		for _, id := range []string{"a", "b", "a"} {
-			sent.trips.Store(0)
-			assert.Value(write.Call(t.Context(), "k", []outboxtest.Payment{{ID: id}}))
-			trips = append(trips, sent.trips.Load())
-		}
-		assert.Equal(t, fmt.Sprint(trips), "[3 3 1]")
-	})
 }
 
 func TestOutboxRejectsIDsThatNoRowCanHave(t *testing.T) {

@@ -43,8 +43,8 @@ type submitter[I, Row any] interface {
 func keyOfPayment(p outboxtest.Payment) string { return fmt.Sprint(p.Call) }
 
 // newReplica returns a replica whose batches take stepTime between their read and their write.
-func newReplica(t *testing.T, db *postgres.DB, config outbox.Config, stepTime time.Duration) *replica {
-	return newReplicaOn(t, db, newReceipts(db), config, stepTime)
+func newReplica(t *testing.T, db *postgres.DB, stepTime time.Duration) *replica {
+	return newReplicaOn(t, db, newReceipts(db), outbox.Config{}, stepTime)
 }
 
 func newReplicaOn(t *testing.T, db *postgres.DB, store *receiptStore, config outbox.Config, stepTime time.Duration) *replica {
@@ -143,10 +143,10 @@ func TestNoReplicaStarves_BesideFasterOnes(t *testing.T) {
 			link := assert.Value(proxy.New("unix", server.Socket()))
 			t.Cleanup(func() { link.Close() })
 
-			fleet := []*replica{newReplica(t, withPoolOfFour(t, connStringOf(link.Addr().String()), config), sharedKeys, odd.stepTime)}
+			fleet := []*replica{newReplica(t, withPoolOfFour(t, connStringOf(link.Addr().String()), config), odd.stepTime)}
 			link.Slow(odd.delay)
 			for range 2 {
-				fleet = append(fleet, newReplica(t, withPoolOfFour(t, server.ConnString("postgres"), config), sharedKeys, 0))
+				fleet = append(fleet, newReplica(t, withPoolOfFour(t, server.ConnString("postgres"), config), 0))
 			}
 			assert.Equal(t, runFleet(t, 5, fleet...), 0)
 		})
@@ -154,14 +154,20 @@ func TestNoReplicaStarves_BesideFasterOnes(t *testing.T) {
 }
 
 // The others take no turns, so calls may fail.
-func TestSharedKeysBesideOtherOptions(t *testing.T) {
+func TestRoundsBesideOtherPaths(t *testing.T) {
 	t.Parallel()
 	config := newSchema(t)
 
 	var fleet []*replica
-	for _, options := range []outbox.Config{sharedKeys, sharedKeys, {}, outboxtest.Cached} {
-		fleet = append(fleet, newReplica(t, withPoolOfFour(t, server.ConnString("postgres"), config), options, 0))
+	for _, path := range append([]commitPath{inRound}, commitPaths...) {
+		db := withPoolOfFour(t, server.ConnString("postgres"), config)
+		fleet = append(fleet, newReplicaOn(t, db, storesOf[outboxtest.Receipt](db.Kind("test")).on(path), path.config, 0))
 	}
+
+	db := withPoolOfFour(t, server.ConnString("postgres"), config)
+	inTwoWrites := outbox.OnEngine[outboxtest.Receipt](outboxtest.InTwoWrites(db.Kind("test")))
+	fleet = append(fleet, newReplicaOn(t, db, inTwoWrites, outbox.Config{}, 0))
+
 	runFleet(t, 10, fleet...)
 }
 

@@ -9,47 +9,33 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
-	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
-	"github.com/goferry/goferry/sim"
 )
 
-var sharedKeys = outbox.Config{}
-
-// sharedAndCached is what [outbox.Open] implies. The kits need it, because they drive a pipeline.
-var sharedAndCached = outbox.Config{CacheBytes: 16 << 20}
-
-func writeSharedReceipts(db *postgres.DB) error {
-	store := newReceipts(db)
-	return sim.ForOutbox(func(*testing.T) *receiptStore { return store }, sharedKeys, outboxtest.ReceiptOf).WriteForever(store)
-}
-
-func TestSharedKeysKit(t *testing.T) {
+func TestRoundsKit(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("kills servers")
 	}
-	testOutboxKit(t, sharedKeys, newReceipts, "serve and write shared")
-	t.Run("step", func(t *testing.T) { outboxtest.StepKit(t, sharedKeys, newDB(t, nil).Kind("steps")) })
-	t.Run("step with a cache", func(t *testing.T) { outboxtest.StepKit(t, sharedAndCached, newDB(t, nil).Kind("steps")) })
+	testOutboxKit(t, outbox.Config{}, newReceipts, "serve and write outbox")
+	t.Run("step", func(t *testing.T) { outboxtest.StepKit(t, outbox.Config{}, newDB(t, nil).Kind("steps")) })
 }
 
 // In virtual time, no step is late.
-func TestRoundTripsOfSharedKeys(t *testing.T) {
+func TestRoundTripsOfRounds(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		config outbox.Config
 		pool   int32
 		want   string
 	}{
-		{sharedKeys, 3, "[2 2 2 2]"}, // The last is the ROLLBACK.
+		{outbox.Config{}, 3, "[2 2 2 2]"}, // The last is the ROLLBACK.
 		{outbox.Config{Window: 5}, 3, "[2 2 2 2]"},
 		{outbox.Config{CacheBytes: 1 << 20}, 3, "[2 2 2 3]"}, // The connection prepares each cached write once.
-		{sharedKeys, 2, "[3 3 3 1]"},                         // Without a round, the connection prepares each write once.
-		{writeThrough, 3, "[3 3 3 1]"},
+		{outbox.Config{}, 2, "[3 3 3 1]"},                    // Without a round, the connection prepares each write once.
 	}
 	for _, test := range tests {
 		config := newSchema(t)
@@ -90,7 +76,7 @@ func TestABatchThatFailsLeavesItsRoundAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := open(t, newPool(t, server.ConnString("postgres"), nil), config)
 		assert.Value(db.Engine("test").CommitWithRows(t.Context(), "damaged", 0, []byte("{"), nil))
-		write := outbox.New(identity[string], step, sharedKeys).Provide(outbox.OnEngine[string](db.Kind("test")))
+		write := outbox.New(identity[string], step, outbox.Config{}).Provide(outbox.OnEngine[string](db.Kind("test")))
 
 		call := func(key, id string) error {
 			_, err := write.Call(t.Context(), key, []string{id})
@@ -106,7 +92,7 @@ func TestABatchThatFailsLeavesItsRoundAtOnce(t *testing.T) {
 	})
 }
 
-func TestSharedKeysInEachQueryMode(t *testing.T) {
+func TestRoundsInEachQueryMode(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("repeats tests in each mode")
@@ -115,7 +101,8 @@ func TestSharedKeysInEachQueryMode(t *testing.T) {
 		t.Run(mode.String(), func(t *testing.T) {
 			db := newDB(t, func(c *pgxpool.Config) { c.ConnConfig.DefaultQueryExecMode = mode })
 			useRounds(t, db, "it's a key")
-			commitsWhileRowsAreLocked(t, db, sharedKeys)
+			checksCachedIDs(t, db)
+			commitsWhileRowsAreLocked(t, db, inRound)
 		})
 	}
 }

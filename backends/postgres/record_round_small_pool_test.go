@@ -15,7 +15,7 @@ func TestASmallPoolWarnsOnceAndHasNoCache(t *testing.T) {
 		cached   = 1 // The round trips of a batch.
 		uncached = 2
 	)
-	sharedAndCached := tripsWithConfig(outbox.Config{CacheBytes: 1 << 20})
+	byHand := tripsWithConfig(outbox.Config{CacheBytes: 1 << 20})
 
 	tests := []struct {
 		name         string
@@ -28,9 +28,8 @@ func TestASmallPoolWarnsOnceAndHasNoCache(t *testing.T) {
 		{"Open on two connections", 2, 0, tripsUnderOpen, uncached, "pool_size=2 max_view_conns=1"},
 		{"Open on three", 3, 0, tripsUnderOpen, cached, ""},
 		{"Open with one slot", 4, 1, tripsUnderOpen, uncached, "pool_size=4 max_view_conns=1"},
-		{"SharedKeys on two", 2, 0, sharedAndCached, uncached, "pool_size=2 max_view_conns=1"},
-		{"SharedKeys on three", 3, 0, sharedAndCached, cached, ""},
-		{"WriteThrough on two", 2, 0, tripsWithConfig(judgingConfigs["cache"]), cached, ""},
+		{"by hand on two", 2, 0, byHand, uncached, "pool_size=2 max_view_conns=1"},
+		{"by hand on three", 3, 0, byHand, cached, ""},
 	}
 
 	for _, test := range tests {

@@ -20,7 +20,7 @@ func writeCachedReceipts(db *postgres.DB) error {
 	return sim.ForOutbox(func(*testing.T) *receiptStore { return store }, outboxtest.Cached, outboxtest.ReceiptOf).WriteForever(store)
 }
 
-func TestWriteThroughKitWithACache(t *testing.T) {
+func TestOutboxKitWithACache(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("kills servers")
@@ -46,6 +46,7 @@ func payCached(t *testing.T, store *receiptStore, ids ...string) int {
 func TestRoundTripsWithACache(t *testing.T) {
 	t.Parallel()
 	config := newSchema(t)
+	config.MaxViewConns = 2 // This allows a cache on one connection.
 
 	synctest.Test(t, func(t *testing.T) {
 		var sent statements
@@ -73,7 +74,7 @@ func TestRoundTripsWithACache(t *testing.T) {
 			{"no duplicate again", []string{"j"}, 1},
 		}
 		for _, key := range []string{"while the connection prepares its statements", "afterwards"} {
-			store := newReceipts(db)
+			store := receiptsWithoutRounds(db)
 			for _, batch := range batches {
 				sent.trips.Store(0)
 				assert.Value(outboxtest.Pay(t.Context(), store, outboxtest.Cached, key, batch.ids...))
@@ -127,11 +128,11 @@ func TestGuessesAreChecked_InASharedStatement(t *testing.T) {
 	ctx, db := t.Context(), newDB(t, nil)
 	keys := []string{"z", "y", "x", "w"}
 	assert.Value(db.Engine("other").CommitWithRows(ctx, "y", 0, []byte("a"), outboxtest.StoredRows("a")))
-	first, _ := db.WriteThroughTogether(ctx, keys, make([]backends.Fence, 4), outboxtest.StoredRows("a", "b", "c", "d"))
+	first, _ := db.CommitRowsTogether(ctx, keys, make([]backends.Fence, 4), outboxtest.StoredRows("a", "b", "c", "d"))
 
 	stale := first[0]
 	fences := []backends.Fence{first[0], first[1], first[2], stale}
-	second, errs := db.WriteThroughTogether(ctx, keys, fences, outboxtest.StoredRows("a", "a", "c", "e"), "z", "y", "w")
+	second, errs := db.CommitRowsTogether(ctx, keys, fences, outboxtest.StoredRows("a", "a", "c", "e"), "z", "y", "w")
 	for i, want := range []error{backends.ErrConflict, nil, nil, backends.ErrConflict} {
 		assert.ErrorIs(t, errs[i], want)
 	}
@@ -143,7 +144,7 @@ func TestGuessesAreChecked_InASharedStatement(t *testing.T) {
 
 func TestACacheCommitsWhileRowsAreLocked(t *testing.T) {
 	t.Parallel()
-	commitsWhileRowsAreLocked(t, newDB(t, nil), outboxtest.Cached)
+	commitsWhileRowsAreLocked(t, newDB(t, nil), fromCache)
 }
 
 func TestAGuessOvertakesNoTurn(t *testing.T) {

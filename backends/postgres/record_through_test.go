@@ -24,20 +24,22 @@ type (
 	receiptTable = outbox.Table[outboxtest.Receipt]
 )
 
-var writeThrough = outbox.Config{}
-
 func newReceipts(db *postgres.DB) *receiptStore {
 	return outbox.OnEngine[outboxtest.Receipt](db.Kind("test"))
 }
 
-func writeReceipts(db *postgres.DB) error { return outboxtest.WriteThroughForever(db.Kind("test")) }
+func receiptsWithoutRounds(db *postgres.DB) *receiptStore {
+	return storesOf[outboxtest.Receipt](db.Kind("test")).on(withoutRound)
+}
 
-func TestWriteThroughKit(t *testing.T) {
+func writeReceipts(db *postgres.DB) error { return outboxtest.WriteForever(db.Kind("test")) }
+
+func TestOutboxKitWithoutRounds(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("kills servers")
 	}
-	testOutboxKit(t, writeThrough, newReceipts, "serve and write through")
+	testOutboxKit(t, outbox.Config{}, receiptsWithoutRounds, "serve and write outbox")
 }
 
 // testOutboxKit runs the whole kit. child is the role of the process that it kills.
@@ -64,7 +66,7 @@ func tellOutbox[Row any](s schema[*outbox.Store[Row]], kit *outboxKit[Row]) {
 	kit.Server.Dial = func(t *testing.T, at string) outbox.Table[Row] { return s.on(t, connStringOf(at)) }
 }
 
-func TestWriteThroughSimulation(t *testing.T) {
+func TestOneWriteSimulation(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("makes thousands of requests")
@@ -72,7 +74,7 @@ func TestWriteThroughSimulation(t *testing.T) {
 	outboxtest.SimulateMixed(t, 20, newDB(t, nil).Kind("test"))
 }
 
-func TestRoundTripsOfWriteThrough(t *testing.T) {
+func TestRoundTripsWithoutRounds(t *testing.T) {
 	t.Parallel()
 	config := newSchema(t)
 
@@ -88,7 +90,7 @@ func TestRoundTripsOfWriteThrough(t *testing.T) {
 		tripsOf := func(key string) (trips []int64) {
 			for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}, {"a"}} {
 				sent.trips.Store(0)
-				assert.Value(outboxtest.Pay(t.Context(), store, writeThrough, key, ids...))
+				assert.Value(outboxtest.Pay(t.Context(), store, outbox.Config{}, key, ids...))
 				trips = append(trips, sent.trips.Load())
 			}
 			return trips
@@ -103,7 +105,7 @@ const (
 	dropRowCheck = `ALTER TABLE SCHEMA.view_row DROP CONSTRAINT reject`
 )
 
-// rejectsRows checks WriteThrough while the SQL add, which drop undoes, makes db reject the row "bad".
+// rejectsRows checks the one write while the SQL add, which drop undoes, makes db reject the row "bad".
 func rejectsRows(t *testing.T, db *postgres.DB, add, drop string) {
 	t.Helper()
 	obstruct := func() (repair func()) {
@@ -141,7 +143,7 @@ func TestAllOrNothing_InASharedStatement(t *testing.T) {
 
 	write := func(keys, ids []string, fences []backends.Fence, want ...error) []backends.Fence {
 		t.Helper()
-		fences, errs := db.WriteThroughTogether(t.Context(), keys, fences, outboxtest.StoredRows(ids...))
+		fences, errs := db.CommitRowsTogether(t.Context(), keys, fences, outboxtest.StoredRows(ids...))
 		for i, err := range errs {
 			assert.ErrorIs(t, err, want[i])
 		}
@@ -158,7 +160,7 @@ func TestAllOrNothing_InASharedStatement(t *testing.T) {
 	outboxtest.WantStored(t, db.Kind("test"), "x", last[1], "e", "b", "d", "e")
 }
 
-func TestWriteThroughInEachQueryMode(t *testing.T) {
+func TestOneWriteInEachQueryMode(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("repeats tests in each mode")
@@ -169,17 +171,16 @@ func TestWriteThroughInEachQueryMode(t *testing.T) {
 				c.ConnConfig.DefaultQueryExecMode = mode
 				c.MaxConns = 1
 			})
-			checksCachedIDs(t, db)
-			commitsWhileRowsAreLocked(t, db, writeThrough)
+			commitsWhileRowsAreLocked(t, db, withoutRound)
 			rejectsRows(t, db, addRowCheck, dropRowCheck)
 		})
 	}
 }
 
 // commitsWhileRowsAreLocked takes the lock of CREATE INDEX. That meets new statements, a prepared one, and one that has failed.
-func commitsWhileRowsAreLocked(t *testing.T, db *postgres.DB, config outbox.Config) {
+func commitsWhileRowsAreLocked(t *testing.T, db *postgres.DB, path commitPath) {
 	t.Helper()
-	ctx, store := t.Context(), newReceipts(db)
+	ctx, store, config := t.Context(), storesOf[outboxtest.Receipt](db.Kind("test")).on(path), path.config
 
 	for _, id := range []string{"new key", "old key", "free", "prepared", "failed"} {
 		if id == "free" {
@@ -209,11 +210,11 @@ func commitsWhileRowsAreLocked(t *testing.T, db *postgres.DB, config outbox.Conf
 	assert.Equal(t, len(assert.Value(store.Rows(ctx, "k"))), 5)
 }
 
-func TestWriteThroughLeavesALockedRecordToCommit(t *testing.T) {
+func TestOneWriteLeavesALockedRecordToCommit(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), newDB(t, nil)
-	engine, store := db.Engine("test"), newReceipts(db)
-	assert.Value(outboxtest.Pay(ctx, store, writeThrough, "k", "a"))
+	engine, store := db.Engine("test"), receiptsWithoutRounds(db)
+	assert.Value(outboxtest.Pay(ctx, store, outbox.Config{}, "k", "a"))
 	fence := assert.Value(engine.Read(ctx, "k")).Fence
 
 	tx := assert.Value(db.Pool().Begin(ctx))
@@ -229,14 +230,14 @@ func TestWriteThroughLeavesALockedRecordToCommit(t *testing.T) {
 	}
 
 	assert.Must(t, tx.Rollback(ctx))
-	assert.Value(outboxtest.Pay(ctx, store, writeThrough, "k", "b"))
+	assert.Value(outboxtest.Pay(ctx, store, outbox.Config{}, "k", "b"))
 	before := db.Stats().Transactions
-	assert.Value(outboxtest.Pay(ctx, store, writeThrough, "k", "c"))
+	assert.Value(outboxtest.Pay(ctx, store, outbox.Config{}, "k", "c"))
 	assert.Equal(t, db.Stats().Transactions-before, 1)
 }
 
 // Law UniqueFences: the recreated tables repeat the stored fence.
-func TestWriteThroughConflictsAfterARestore(t *testing.T) {
+func TestOneWriteConflictsAfterARestore(t *testing.T) {
 	t.Parallel()
 	ctx, config := t.Context(), newSchema(t)
 	engine := open(t, admin, config).Engine("test")
@@ -254,7 +255,7 @@ func TestWriteThroughConflictsAfterARestore(t *testing.T) {
 }
 
 // A write is interrupted while the synchronous standby is absent. Its row is visible, but must not be acknowledged.
-func TestDuplicateOfWriteThroughWaitsForTheStandby(t *testing.T) {
+func TestDuplicateOfOneWriteWaitsForTheStandby(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("starts a server")
@@ -265,7 +266,7 @@ func TestDuplicateOfWriteThroughWaitsForTheStandby(t *testing.T) {
 	assert.Must(t, postgres.Migrate(t.Context(), local, postgres.Config{}))
 
 	pool := newPool(t, primary.ConnString("postgres")+" application_name=app", nil)
-	first, second := newReceipts(open(t, pool, postgres.Config{})), newReceipts(open(t, pool, postgres.Config{}))
+	first, second := receiptsWithoutRounds(open(t, pool, postgres.Config{})), newReceipts(open(t, pool, postgres.Config{}))
 	hasSession := func(condition string) bool {
 		return assert.Value(local.Exec(t.Context(), "SELECT FROM pg_stat_activity WHERE application_name = 'app' AND "+condition)).RowsAffected() > 0
 	}
@@ -281,12 +282,13 @@ func TestDuplicateOfWriteThroughWaitsForTheStandby(t *testing.T) {
 		assert.ErrorIs(t, <-done, context.Canceled)
 		storetest.Until(t, "the end of its transaction", func() bool { return !hasSession("backend_xid IS NOT NULL") })
 	}
-	withWindow := outbox.Config{Window: 1}
-	wantWait(first, withWindow, "k")
-	wantWait(first, withWindow, "k")
+	windowed := outbox.Config{Window: 1}
+	wantWait(first, windowed, "k")
+	wantWait(first, windowed, "k")
 	wantWait(second, outbox.Config{}, "k")
 
 	// A duplicate of two steps waits too.
-	assert.Value(outboxtest.Pay(t.Context(), newReceipts(open(t, local, postgres.Config{})), outbox.Config{}, "two steps", "a"))
+	wrapped := struct{ receiptTable }{newReceipts(open(t, local, postgres.Config{}))}
+	assert.Value(outboxtest.Pay(t.Context(), wrapped, outbox.Config{}, "two steps", "a"))
 	wantWait(second, outbox.Config{}, "two steps")
 }

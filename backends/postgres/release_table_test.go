@@ -15,16 +15,16 @@ var tableFixtureTo = flag.String("table-fixture", "", "write a new fixture of Op
 
 // writeTableFixture stores each form of a record of OpenTable.
 func writeTableFixture(s moveScene) {
-	s.add(s.old, outbox.Config{}, "moved", "a", "b")
+	s.add(struct{ outbox.Table[movedRow] }{s.old}, "moved", "a", "b")
 	assert.Must(s.t, s.move())
 
-	stores := valueStoresOf[movedRow](s.openEngine())
+	stores := storesOf[movedRow](s.openEngine())
 	table := stores.direct
-	s.add(stores.inTwoWrites, outbox.Config{}, "settled", "a", "b")
-	s.add(table, writeThrough, "through", "a", "b")
-	s.add(table, outbox.Config{Window: 2}, "window", "a", "b")
-	s.add(table, writeThrough, "waiting", "a")
-	s.add(moveRefusing{stores.inTwoWrites}, outbox.Config{}, "waiting", "b")
+	s.add(stores.on(inTwoWrites), "settled", "a", "b")
+	s.add(table, "through", "a", "b")
+	assert.Value(movePipeline(outbox.Config{Window: 2}).Provide(table).Call(s.t.Context(), "window", []string{"a", "b"}))
+	s.add(table, "waiting", "a")
+	s.add(moveRefusing{stores.on(inTwoWrites)}, "waiting", "b")
 }
 
 // resumeTableFixture checks what writeTableFixture has stored, and goes on with each key.
@@ -35,7 +35,7 @@ func resumeTableFixture(s moveScene) {
 	table := s.openTable()
 	for _, key := range []string{"moved", "settled", "through", "window", "waiting"} {
 		s.wantDuplicates(table, key, "a", "b")
-		assert.Equal(s.t, s.add(table, writeThrough, key, "c")[0].Result.Row.OnHand, 15)
+		assert.Equal(s.t, s.add(table, key, "c")[0].Result.Row.OnHand, 15)
 	}
 	assert.Equal(s.t, s.value("SELECT count(*) FROM movement"), "15")
 }

@@ -47,7 +47,7 @@ func TestDurableAnswers_ACancelledWaitForTheStandbyIsNoSuccess(t *testing.T) {
 	c := newSynchronousCluster(t)
 
 	paths := map[string]design{"tx": numberInTx[postgres.Tx](), "batch": numberInTx[*postgres.Batch]()}
-	for _, name := range []string{"fold", "logs", "through", "cached", "shared", "table_cached", "table_shared"} {
+	for _, name := range []string{"fold", "logs", "outbox", "no_round", "cached", "table", "table_cached"} {
 		paths[name] = designs[name]
 	}
 	processes := map[string]numbering{}

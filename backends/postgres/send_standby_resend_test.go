@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -59,7 +60,7 @@ func TestDurableAnswers_AWrappedStoreKeepsNoReadAcrossAFailover(t *testing.T) {
 	}
 
 	write := outbox.New(identity[string], numberRow, outbox.Config{Retry: throughAFailover})
-	inOneWrite := outbox.New(identity[string], numberRow, outbox.Config{WriteThrough: true})
+	inOneWrite := outbox.New(identity[string], numberRow, outbox.Config{})
 	store := outbox.OnEngine[numberedRow](c.process("application_name", "wrapped").Kind("test"))
 	rival := inOneWrite.Provide(outbox.OnEngine[numberedRow](c.interrupted().Kind("test")))
 
@@ -111,7 +112,7 @@ func TestDurableAnswers_AWrappedStoreAnswersFromNoReadBeforeAFailover(t *testing
 
 	write := outbox.New(identity[string], numberRow, outbox.Config{Retry: throughAFailover})
 	store := outbox.OnEngine[numberedRow](c.process("application_name", "wrapped").Kind("test"))
-	rival := write.Fold.Provide(outbox.OnEngine[numberedRow](c.interrupted().Kind("test")))
+	rival := write.Fold.Provide(outbox.OnEngine[numberedRow](outboxtest.InTwoWrites(c.interrupted().Kind("test"))))
 
 	assert.Value(write.Provide(store).Call(ctx, "k", []string{"old"}))
 	c.standby.Quit()

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
@@ -52,7 +53,7 @@ func lockAsCreateIndex(t *testing.T, db *postgres.DB) pgx.Tx {
 	return tx
 }
 
-func TestWriteThroughAfterAnEviction(t *testing.T) {
+func TestOneWriteAfterAnEviction(t *testing.T) {
 	t.Parallel()
 	inCachingModes(t, func(t *testing.T, set func(*pgxpool.Config)) {
 		db := newDB(t, set)
@@ -79,7 +80,7 @@ func TestWriteThroughAfterAnEviction(t *testing.T) {
 	})
 }
 
-func TestWriteThroughPreparesALostStatementAgain(t *testing.T) {
+func TestOneWritePreparesALostStatementAgain(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, func(c *pgxpool.Config) { c.MaxConns = 1 })
 	create := func(key string) error {
@@ -107,7 +108,7 @@ func TestBlockedProjectionsLeaveConnectionsForCommits(t *testing.T) {
 	done := make(chan error, keys)
 	for key := range int64(keys) {
 		go func() {
-			outcomes, err := outboxtest.Pay(ctx, newReceipts(db), writeThrough, fmt.Sprint(key), "a")
+			outcomes, err := outboxtest.Pay(ctx, newReceipts(db), outbox.Config{}, fmt.Sprint(key), "a")
 			for _, outcome := range outcomes {
 				err = errors.Join(err, outcome.Err)
 			}
@@ -145,7 +146,7 @@ func TestRetriesKeepTheirLockTimeout(t *testing.T) {
 			}
 			assert.Equal(t, printed(err != nil, sent.trips.Load()), printed(blocked, trips))
 		}
-		assert.Value(outboxtest.Pay(t.Context(), newReceipts(db), writeThrough, "k", "a"))
+		assert.Value(outboxtest.Pay(t.Context(), newReceipts(db), outbox.Config{}, "k", "a"))
 		want("view_row", false, 1)
 
 		// A blocked attempt ends with a ROLLBACK.
@@ -183,25 +184,25 @@ func TestRoundTripsWithPreparations(t *testing.T) {
 
 		synctest.Test(t, func(t *testing.T) {
 			var writes atomic.Int64
-			store := newReceipts(open(t, newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) {
+			engine := open(t, newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) {
 				set(c)
 				c.ConnConfig.DialFunc = func(_ context.Context, network, address string) (net.Conn, error) {
 					conn, err := net.Dial(network, address)
 					return writeCounter{conn, &writes}, err
 				}
-			}), config))
+			}), config).Kind("test")
 			synctest.Wait()
 
-			tripsOf := func(key string, config outbox.Config) (trips []int64) {
+			tripsOf := func(key string, engine durable.Engine) (trips []int64) {
 				for _, id := range []string{"a", "b", "c"} {
 					writes.Store(0)
-					assert.Value(outboxtest.Pay(t.Context(), store, config, key, id))
+					assert.Value(outboxtest.Pay(t.Context(), outbox.OnEngine[outboxtest.Receipt](engine), outbox.Config{}, key, id))
 					trips = append(trips, writes.Load())
 				}
 				return trips
 			}
-			assert.EqualSlices(t, tripsOf("one step", writeThrough), []int64{6, 4, 2})
-			assert.EqualSlices(t, tripsOf("two steps", outbox.Config{}), []int64{5, 4, 3})
+			assert.EqualSlices(t, tripsOf("one write", engine), []int64{6, 4, 2})
+			assert.EqualSlices(t, tripsOf("two writes", outboxtest.InTwoWrites(engine)), []int64{6, 5, 4})
 		})
 	})
 }

@@ -73,14 +73,14 @@ func TestAnAdoptedTableRefusesAKeyWithoutAStateByHand(t *testing.T) {
 
 	onlyRejections := `{"rowsInTable":true,"version":1,"order":{"noState":true}}`
 	s.run("INSERT INTO SCHEMA.record (kind, key, fence, behind, body) VALUES ('stock', 'rejected', 1, false, '" + onlyRejections + "')")
-	assert.Contains(t, fmt.Sprint(assert.Err(s.submit(sharedKeys, "rejected", movementOf("a")))), "outbox.StartFrom")
+	assert.Contains(t, fmt.Sprint(assert.Err(s.submit("rejected", movementOf("a")))), "outbox.StartFrom")
 
-	for name, config := range judgingConfigs {
-		_, err := s.submit(config, "idle", movementOf(name))
+	for name, path := range judgingPaths {
+		_, err := s.on(path).submit("idle", movementOf(name))
 		assert.Contains(t, fmt.Sprint(err), "outbox.StartFrom", "attempts: 1)")
 		assert.Equal(t, failure.IsPermanent(err), false)
 	}
-	assert.Equal(t, s.book(sharedKeys, "k", "b").Row.Number, 3)
+	assert.Equal(t, s.book("k", "b").Row.Number, 3)
 	assert.Equal(t, s.rows(), "old:1 old:1 a:2 b:3")
 }
 
@@ -117,7 +117,7 @@ func TestAnAdoptedTableTakesAPipelineWithoutAState(t *testing.T) {
 func TestATableWithRowsThatJoinsASharedKindIsAdopted(t *testing.T) {
 	t.Parallel()
 	s := newStockTable(t, plainMovements+createPosting+"INSERT INTO SCHEMA.posting VALUES ('other', 'old', 1, now(), 1)", nil)
-	s.book(sharedKeys, "k", "a")
+	s.book("k", "a")
 
 	for _, name := range []string{"SCHEMA.posting", "SCHEMA.movement", "SCHEMA.posting"} {
 		tenant := assert.Value(s.processOn("stock", postgres.Table{Name: name, SharedKind: true}, nil))

@@ -85,10 +85,10 @@ var (
 
 // cardTable is one process with the table card.
 type cardTable[Row any] struct {
-	t     *testing.T
-	db    *postgres.DB
-	store *outbox.Store[Row]
-	sent  *statements
+	t      *testing.T
+	db     *postgres.DB
+	stores pathStores[Row]
+	sent   *statements
 }
 
 // newCardTable runs ddl in a new schema, for which SCHEMA stands.
@@ -107,7 +107,7 @@ func newCardTable[Row any](t *testing.T, ddl string, set func(*pgxpool.Config)) 
 	e.run(ddl)
 
 	table := postgres.Table{Name: e.db.In("SCHEMA.card"), Key: "account", ID: "id"}
-	e.store = outbox.OnEngine[Row](assert.Value(postgres.OpenTable[Row](t.Context(), e.db, "cards", table)))
+	e.stores = storesOf[Row](assert.Value(postgres.OpenTable[Row](t.Context(), e.db, "cards", table)))
 	return e
 }
 
@@ -116,10 +116,15 @@ func (e cardTable[Row]) run(sql string) {
 	run(e.t, admin, e.db.In(sql))
 }
 
+// holdsOn returns the Call of a pipeline whose batches take path.
+func holdsOn(e cardTable[holdEntry], path commitPath) func(context.Context, string, []holdEntry) ([]outbox.Outcome[holdEntry], error) {
+	return holdsWith(path.config).Provide(e.stores.on(path)).Call
+}
+
 type holdBox = outbox.Outbox[holdState, holdEntry, holdEntry]
 
-func openHolds(e cardTable[holdEntry], key string, config outbox.Config) *holdBox {
-	box := assert.Value(outbox.Open(holdsWith(config), e.store, func(holdEntry) string { return key }, outbox.Options{}))
+func openHolds(e cardTable[holdEntry], key string) *holdBox {
+	box := assert.Value(outbox.Open(holdsWith(outbox.Config{}), e.stores.direct, func(holdEntry) string { return key }, outbox.Options{}))
 	e.t.Cleanup(func() { assert.Must(e.t, box.Close(context.Background())) })
 	return box
 }
@@ -159,7 +164,7 @@ func TestEarlierRows_ATriggerThatChangesOneSplitsTheBatch(t *testing.T) {
 
 	for name, ddl := range tables {
 		t.Run(name, func(t *testing.T) {
-			box := openHolds(newCardTable[holdEntry](t, ddl, nil), "k", outbox.Config{})
+			box := openHolds(newCardTable[holdEntry](t, ddl, nil), "k")
 			assert.Equal(t, submitTogether(t, box, holdOf("old", 100)), "+")
 			assert.Equal(t, submitTogether(t, box, captureOf("old", "a", 60), captureOf("old", "b", 60)), "+-")
 			assert.Equal(t, submitTogether(t, box, holdOf("new", 100), captureOf("new", "c", 60), captureOf("new", "d", 60)), "++-")
@@ -182,7 +187,7 @@ func TestASplitForAChangedRowGivesTheAnswersOfSingleInputs(t *testing.T) {
 	table := newCardTable[holdEntry](t, plainHolds+reducingHolds, nil)
 
 	for name, test := range tests {
-		together, inOrder := openHolds(table, name, outbox.Config{}), openHolds(table, name+" in order", outbox.Config{})
+		together, inOrder := openHolds(table, name), openHolds(table, name+" in order")
 		submitTogether(t, together, holdOf("h", 100))
 		submitTogether(t, inOrder, holdOf("h", 100))
 
@@ -194,7 +199,7 @@ func TestASplitForAChangedRowGivesTheAnswersOfSingleInputs(t *testing.T) {
 func TestARowThatATriggerCreatesSplitsTheBatch(t *testing.T) {
 	t.Parallel()
 	const addBonus = `INSERT INTO SCHEMA.card (account, id, remaining) SELECT NEW.account, 'bonus', 5 WHERE NEW.id = 'h'`
-	box := openHolds(newCardTable[holdEntry](t, plainHolds+triggerOf(afterEntry, addBonus), nil), "k", outbox.Config{})
+	box := openHolds(newCardTable[holdEntry](t, plainHolds+triggerOf(afterEntry, addBonus), nil), "k")
 
 	assert.Equal(t, submitTogether(t, box, holdOf("h", 100), captureOf("bonus", "a", 5)), "++")
 }
@@ -205,8 +210,8 @@ func TestAChangedRowFailsACallOnEveryPath(t *testing.T) {
 	for _, mode := range queryModes {
 		table := newCardTable[holdEntry](t, plainHolds+reducingHolds, inMode(mode))
 
-		for path, config := range commitPaths {
-			ctx, key, call := t.Context(), fmt.Sprint(path), holdsWith(config).Provide(table.store).Call
+		for n, path := range commitPaths {
+			ctx, key, call := t.Context(), fmt.Sprint(n), holdsOn(table, path)
 			assert.Value(call(ctx, key, []holdEntry{holdOf("old", 100)}))
 
 			for _, batch := range [][]holdEntry{
@@ -229,9 +234,9 @@ func TestAChangedRowFailsACallOnEveryPath(t *testing.T) {
 func TestANewTriggerThatChangesARowIsNoticed(t *testing.T) {
 	t.Parallel()
 	for _, ddl := range []string{plainHolds, partitionedHolds} {
-		for _, config := range commitPaths {
+		for _, path := range commitPaths {
 			table := newCardTable[holdEntry](t, ddl, nil)
-			call := holdsWith(config).Provide(table.store).Call
+			call := holdsOn(table, path)
 			assert.Value(call(t.Context(), "k", []holdEntry{holdOf("old", 100)}))
 
 			table.run(reducingHolds)
@@ -248,7 +253,7 @@ func TestChangedRowsOfManyKeys(t *testing.T) {
 
 	var callers sync.WaitGroup
 	for key := range 8 {
-		box := openHolds(table, fmt.Sprint(key), outbox.Config{})
+		box := openHolds(table, fmt.Sprint(key))
 		batch := []holdEntry{holdOf("h", int64(10*key))}
 		for n := range 8 {
 			batch = append(batch, captureOf("h", fmt.Sprint(n), 10))
@@ -264,7 +269,7 @@ func TestChangedRowsOfManyKeys(t *testing.T) {
 func TestAConflictIsNoChangedRow(t *testing.T) {
 	t.Parallel()
 	table := newCardTable[holdEntry](t, plainHolds+auditingEntries, nil)
-	ctx, call := t.Context(), holdsWith(writeThrough).Provide(table.store).Call
+	ctx, call := t.Context(), holdsOn(table, withoutRound)
 	assert.Value(call(ctx, "k", []holdEntry{holdOf("h", 100)}))
 
 	rival := assert.Value(admin.Begin(ctx))
@@ -305,8 +310,8 @@ func TestTheCheckForChangedRowsCostsNoRoundTrip(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			table := newCardTable[holdEntry](t, plainHolds+test.trigger, nil)
 
-			for path, config := range []outbox.Config{{}, sharedKeys} {
-				ctx, key, call := t.Context(), fmt.Sprint(path), holdsWith(config).Provide(table.store).Call
+			for n, path := range []commitPath{withoutRound, inRound} {
+				ctx, key, call := t.Context(), fmt.Sprint(n), holdsOn(table, path)
 				assert.Value(call(ctx, key, []holdEntry{holdOf("h", 100)}))
 
 				// cost returns the least that a batch takes, which is once a connection has prepared its statements.
@@ -340,7 +345,7 @@ func TestTheCheckForChangedRowsIsKeptPrepared(t *testing.T) {
 	t.Parallel()
 	var prepared preparations
 	table := newCardTable[holdEntry](t, plainHolds+reducingHolds, func(c *pgxpool.Config) { c.MaxConns, c.ConnConfig.Tracer = 1, &prepared })
-	call := holdsWith(writeThrough).Provide(table.store).Call
+	call := holdsOn(table, withoutRound)
 
 	for range 3 {
 		_, err := call(t.Context(), "k", []holdEntry{holdOf("h", 100), captureOf("h", "a", 60)})

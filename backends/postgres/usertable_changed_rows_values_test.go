@@ -81,7 +81,7 @@ func TestWhatStoringChangesIsNoChangedRow(t *testing.T) {
 	for n, set := range settings {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			table := newCardTable[alteredRow](t, alteredColumns+auditingEntries, set)
-			ctx, call := t.Context(), readingFirst(newAlteredRow()).Provide(table.store).Call
+			ctx, call := t.Context(), readingFirst(newAlteredRow()).Provide(table.stores.direct).Call
 			assert.Must(t, assert.Err(call(ctx, "k", []string{"first", "a"})))
 
 			// No value of the row's type has these.
@@ -98,7 +98,7 @@ func TestARowWithoutValuesIsNoChangedRow(t *testing.T) {
 	t.Parallel()
 	type onlyID struct{ ID string }
 	table := newCardTable[onlyID](t, plainHolds+auditingEntries, nil)
-	call := readingFirst(onlyID{}).Provide(table.store).Call
+	call := readingFirst(onlyID{}).Provide(table.stores.direct).Call
 
 	assert.Must(t, assert.Err(call(t.Context(), "k", []string{"first", "a"})))
 	assert.Must(t, assert.Err(call(t.Context(), "k", []string{"b", "c"})))
@@ -108,10 +108,10 @@ func TestARowWithoutValuesIsNoChangedRow(t *testing.T) {
 func TestATriggerThatCorrectsANewRowSplitsOnlyTheBatchThatAddsIt(t *testing.T) {
 	t.Parallel()
 	table := newCardTable[holdEntry](t, plainHolds+triggerOf(beforeEntry, "NEW.remaining = least(NEW.remaining, 50)"), nil)
-	box := openHolds(table, "k", outbox.Config{})
+	box := openHolds(table, "k")
 	assert.Equal(t, submitTogether(t, box, holdOf("h", 100), captureOf("h", "a", 60)), "+-")
 
 	batch := []holdEntry{holdOf("other", 100), captureOf("h", "b", 10), captureOf("h", "c", 10)}
-	outcomes, err := holdsWith(outbox.Config{}).Provide(table.store).Call(t.Context(), "k", batch)
+	outcomes, err := holdsOn(table, inRound)(t.Context(), "k", batch)
 	assert.Equal(t, answersOf(outcomes, []error{err}), "+++")
 }

@@ -70,10 +70,10 @@ func (a checkedApp) wantWorking(t *testing.T) {
 	engine, err := postgres.OpenTable[movement](t.Context(), a.db, "stock", a.table())
 	assert.Must(t, err)
 
-	s := stockTable{t: t, db: a.db, store: outbox.OnEngine[movement](engine)}
-	for id, config := range valuePaths {
-		assert.Equal(t, s.book(config, t.Name(), id).Duplicate, false)
-		assert.Equal(t, s.book(config, t.Name(), id).Duplicate, true)
+	s := stockTable{t: t, db: a.db, engine: engine, store: outbox.OnEngine[movement](engine)}
+	for id, path := range valuePaths {
+		assert.Equal(t, s.on(path).book(t.Name(), id).Duplicate, false)
+		assert.Equal(t, s.on(path).book(t.Name(), id).Duplicate, true)
 	}
 	assert.Equal(t, s.value(a.in("SELECT count(*) FROM app.t")), "3")
 }

@@ -75,8 +75,8 @@ func (s stockTable) pendingKeys() int64 { return assert.Value(s.engine.Lag(s.t.C
 func keyOfMovement(m movement) string { return m.ID[:1] }
 
 // lanesByID returns a ferry in which the first byte of an ID is its key.
-func (s stockTable) lanesByID(config outbox.Config) *ferry.Ferry[string, movement, outbox.Outcome[movement]] {
-	lanes := ferry.PerKey(ferry.Config{}, keyOfMovement, movementsWith(config).Provide(s.store).Call)
+func (s stockTable) lanesByID() *ferry.Ferry[string, movement, outbox.Outcome[movement]] {
+	lanes := ferry.PerKey(ferry.Config{}, keyOfMovement, s.call)
 	s.t.Cleanup(func() { assert.NoError(s.t, lanes.Close(context.Background())) })
 	return lanes
 }
@@ -92,20 +92,20 @@ func TestATableJudgesItsRows_AConstraintRefusesTheInput(t *testing.T) {
 	t.Parallel()
 	s := newGuardedTable(t)
 
-	for key, config := range judgingConfigs {
+	for key, path := range judgingPaths {
 		for i, bad := range badMovements() {
-			_, err := s.submit(config, key, bad)
+			_, err := s.on(path).submit(key, bad)
 			if !failure.IsBadInput(err) || strings.Contains(strings.ToUpper(err.Error()), "SECRET") {
 				t.Fatalf("%s, %s: got %v, want a bad input that is not quoted", key, bad.ID, err)
 			}
 			assert.Equal(t, s.pendingKeys(), 0)
 
-			corrected := s.book(config, key, bad.ID)
+			corrected := s.on(path).book(key, bad.ID)
 			assert.Equal(t, corrected.Duplicate, false)
 			assert.Equal(t, corrected.Row.Number, i+1)
 
 			// A duplicate is not judged again.
-			assert.Equal(t, assert.Value(s.submit(config, key, bad)).Result.Duplicate, true)
+			assert.Equal(t, assert.Value(s.on(path).submit(key, bad)).Result.Duplicate, true)
 		}
 	}
 }
@@ -113,10 +113,10 @@ func TestATableJudgesItsRows_AConstraintRefusesTheInput(t *testing.T) {
 // The bad inputs share their batches and statements with good ones.
 func TestATableJudgesItsRows_ABadInputFailsAlone(t *testing.T) {
 	t.Parallel()
-	for name, config := range judgingConfigs {
+	for name, path := range judgingPaths {
 		t.Run(name, func(t *testing.T) {
 			s := newGuardedTable(t)
-			s.wantBadInputsToFailAlone(s.lanesByID(config))
+			s.wantBadInputsToFailAlone(s.on(path).lanesByID())
 		})
 	}
 
@@ -150,21 +150,21 @@ func (s stockTable) wantBadInputsToFailAlone(lanes submitter[movement, movement]
 // An earlier program has left a row waiting.
 func TestATableJudgesItsRows_NoRowJoinsThoseThatWait(t *testing.T) {
 	t.Parallel()
-	for name, config := range judgingConfigs {
+	for name, path := range judgingPaths {
 		t.Run(name, func(t *testing.T) {
 			s := newStockTable(t, plainMovements, nil)
 			bad := movementOf("waits")
 			bad.Warehouse = 9
-			assert.Equal(t, assert.Value(s.inTwoWrites().submit(outbox.Config{}, "k", bad)).Status, projected.Committed)
+			assert.Equal(t, assert.Value(s.on(inTwoWrites).submit("k", bad)).Status, projected.Committed)
 
-			s.book(config, "k", "a")
+			s.on(path).book("k", "a")
 			bad.ID = "refused"
-			assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(config, "k", bad))), true)
-			assert.Equal(t, assert.Value(s.submit(config, "k", movementOf("waits"))).Result.Duplicate, true)
+			assert.Equal(t, failure.IsBadInput(assert.Err(s.on(path).submit("k", bad))), true)
+			assert.Equal(t, assert.Value(s.on(path).submit("k", movementOf("waits"))).Result.Duplicate, true)
 			assert.Equal(t, s.pendingKeys(), 1)
 
 			s.run("INSERT INTO SCHEMA.warehouse VALUES (9)")
-			s.book(config, "k", "b")
+			s.on(path).book("k", "b")
 			assert.Equal(t, s.rows(), "waits:1 a:2 b:3")
 			assert.Equal(t, s.pendingKeys(), 0)
 		})
@@ -202,8 +202,8 @@ func TestATableJudgesItsRows_AFaultOfTheTableBlamesNoInput(t *testing.T) {
 	for i, fault := range faults {
 		id := fmt.Sprint(i)
 		s.run(fault.cause)
-		for key, config := range judgingConfigs {
-			_, err := s.submit(withoutRetries(config), key, movementOf(id))
+		for key, path := range judgingPaths {
+			_, err := s.on(path).withoutRetries().submit(key, movementOf(id))
 			assert.ErrorContains(t, err, fault.says)
 			if failure.IsPermanent(err) || !failure.IsNotWritten(err) {
 				t.Errorf("%s: got %v, want a transient refusal", fault.cause, err)
@@ -211,8 +211,8 @@ func TestATableJudgesItsRows_AFaultOfTheTableBlamesNoInput(t *testing.T) {
 		}
 
 		s.run(fault.remedy)
-		for key, config := range judgingConfigs {
-			assert.Equal(t, s.book(config, key, id).Row.Number, i+1)
+		for key, path := range judgingPaths {
+			assert.Equal(t, s.on(path).book(key, id).Row.Number, i+1)
 		}
 	}
 }
@@ -227,21 +227,18 @@ func (e unwrappingEngine) Unwrap() any { return e.Engine }
 func TestTableLetsAnOperatorEndTheWaitOfARow(t *testing.T) {
 	t.Parallel()
 	s := newGuardedTable(t)
-	earlier := movementsWith(withoutRetries(outbox.Config{})).Provide(s.inTwoWrites().store)
+	earlier := movementsWith(withoutRetries(outbox.Config{})).Provide(s.on(inTwoWrites).store)
 
 	// A wrapper takes no new input, but can still insert the rows that wait.
-	forms := map[string]struct {
-		table  outbox.Table[movement]
-		config outbox.Config
-	}{
-		"defaults":          {s.store, outbox.Config{}},
-		"wrapped store":     {struct{ outbox.Table[movement] }{s.store}, writeThrough},
-		"opaque engine":     {outbox.OnEngine[movement](opaqueEngine{s.engine}), writeThrough},
-		"unwrapping engine": {outbox.OnEngine[movement](unwrappingEngine{s.engine}), sharedKeys},
+	forms := map[string]outbox.Table[movement]{
+		"defaults":          s.store,
+		"wrapped store":     struct{ outbox.Table[movement] }{s.store},
+		"opaque engine":     outbox.OnEngine[movement](opaqueEngine{s.engine}),
+		"unwrapping engine": outbox.OnEngine[movement](unwrappingEngine{s.engine}),
 	}
 
-	for key, form := range forms {
-		write := movementsWith(withoutRetries(form.config)).Provide(form.table)
+	for key, table := range forms {
+		write := movementsWith(withoutRetries(outbox.Config{})).Provide(table)
 
 		for i, bad := range badMovements() {
 			outcomes := assert.Value(earlier.Call(t.Context(), key, []movement{bad, movementOf(bad.ID + ", good")}))
@@ -263,13 +260,12 @@ func TestTableLetsAnOperatorEndTheWaitOfARow(t *testing.T) {
 // The cached commit has no ON CONFLICT, and cannot see the row until the other transaction has committed.
 func TestTableBlamesNoInputForARowThatArrivesDuringItsCommit(t *testing.T) {
 	t.Parallel()
-	s := newStockTable(t, plainMovements, nil)
-	cached := judgingConfigs["cache"]
-	s.book(cached, "k", "a")
+	s := newStockTable(t, plainMovements, nil).on(fromCache)
+	s.book("k", "a")
 
 	insert := s.hold("INSERT INTO SCHEMA.movement VALUES ('k', 'b', 7, now(), 1)")
 	var caller sync.WaitGroup
-	caller.Go(func() { assert.NoError(t, assert.Err(s.submit(cached, "k", movementOf("b")))) })
+	caller.Go(func() { assert.NoError(t, assert.Err(s.submit("k", movementOf("b")))) })
 
 	waiting := fmt.Sprintf("SELECT count(*) FROM pg_stat_activity WHERE %d = ANY (pg_blocking_pids(pid))", insert.Conn().PgConn().PID())
 	storetest.Until(t, "the write waits", func() bool { return s.value(waiting) != "0" })
@@ -281,21 +277,21 @@ func TestTableBlamesNoInputForARowThatArrivesDuringItsCommit(t *testing.T) {
 
 func TestTableFailsOnlyTheInputsThatHaveNoPartition(t *testing.T) {
 	t.Parallel()
-	for name, config := range judgingConfigs {
+	for name, path := range judgingPaths {
 		t.Run(name, func(t *testing.T) {
 			s := newStockTable(t, movementsByTime+"ALTER TABLE SCHEMA.movement DETACH PARTITION SCHEMA.early", nil)
-			s.book(config, "k", "first")
+			s.on(path).book("k", "first")
 			old := movementOf("k old")
 			old.At = old.At.AddDate(-10, 0, 0)
 			batch := []movement{movementOf("k1"), old, movementOf("k2"), movementOf("k3")}
 
 			// Retries would hold up the key.
-			_, err := movementsWith(config).Provide(s.store).Call(t.Context(), "k", batch)
+			_, err := s.on(path).call(t.Context(), "k", batch)
 			assert.ErrorContains(t, err, "attempts: 1)")
 			_, divisible := failure.Divide(err)
 			assert.Equal(t, divisible, true)
 
-			lanes := s.lanesByID(config)
+			lanes := s.on(path).lanesByID()
 			var callers sync.WaitGroup
 			for _, m := range batch {
 				callers.Go(func() {
@@ -328,10 +324,10 @@ func TestTableKeepsItsStatementsAfterABadInput(t *testing.T) {
 	bad := movementOf("bad")
 	bad.Warehouse = 9
 
-	for key, config := range map[string]outbox.Config{"rounds": sharedKeys, "groups": writeThrough} {
-		assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(config, key, bad))), true)
+	for key, path := range map[string]commitPath{"rounds": inRound, "groups": withoutRound} {
+		assert.Equal(t, failure.IsBadInput(assert.Err(s.on(path).submit(key, bad))), true)
 		before := prepared()
-		assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(config, key, bad))), true)
+		assert.Equal(t, failure.IsBadInput(assert.Err(s.on(path).submit(key, bad))), true)
 		assert.Equal(t, prepared(), before)
 	}
 }

@@ -21,7 +21,7 @@ func TestANewStoreRefusesAnEncodingThatGarblesKeys(t *testing.T) {
 	}
 
 	s := stockTable{t: t, store: outbox.OnEngine[movement](assert.Value(openMovements(t.Context(), utf8)))}
-	s.book(sharedKeys, "Zoë", "a")
+	s.book("Zoë", "a")
 
 	var letters int
 	assert.Must(t, d.pool.QueryRow(t.Context(), utf8.In("SELECT length(sku) FROM SCHEMA.movement")).Scan(&letters))

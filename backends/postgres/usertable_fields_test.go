@@ -281,9 +281,9 @@ func TestTableWritesNil(t *testing.T) {
 
 	s := stockTable{t: t, db: open(t, admin, newValueTable[row](t))}
 	store := openValueTable[row](t, s.db)
-	for path, config := range valuePaths {
-		assert.Must(t, assert.Err(submitValues(t.Context(), store, config, path, row{}, "a")))
-		assert.Contains(t, s.value("SELECT t FROM SCHEMA.t WHERE k = '"+path+"'"), `,a,{},"\\x",{},[],null,,,,)`)
+	for name, path := range valuePaths {
+		assert.Must(t, assert.Err(submitValues(t.Context(), store, path, name, row{}, "a")))
+		assert.Contains(t, s.value("SELECT t FROM SCHEMA.t WHERE k = '"+name+"'"), `,a,{},"\\x",{},[],null,,,,)`)
 	}
 }
 
@@ -315,11 +315,11 @@ func TestTableQuotesNoBadValue(t *testing.T) {
 	for i, bad := range rows {
 		bad.Code += "ABC"
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			_, err := submitValues(t.Context(), store, writeThrough, t.Name(), bad, "a")
+			_, err := submitValues(t.Context(), store, inRound, t.Name(), bad, "a")
 			wantBadValue(t, err)
 			assert.NotContains(t, fmt.Sprint(err), secret)
 
-			_, err = submitValues(t.Context(), store, valuePaths["two steps"], t.Name(), bad, "a")
+			_, err = submitValues(t.Context(), store, inTwoWrites, t.Name(), bad, "a")
 			assert.Equal(t, err != nil, true)
 			assert.NotContains(t, fmt.Sprint(err), secret)
 		})
@@ -328,9 +328,9 @@ func TestTableQuotesNoBadValue(t *testing.T) {
 	assert.NotContains(t, s.value("SELECT array_agg(refusal) FROM SCHEMA.record"), secret)
 
 	s.run(`INSERT INTO SCHEMA.t (k, i, "Code") VALUES ('k', 'null', NULL), ('k', 'unreadable', '` + secret + `')`)
-	assert.DeepEqual(t, assert.Value(submitValues(t.Context(), store, writeThrough, "k", row{Small: 1}, "null")).Row, row{})
+	assert.DeepEqual(t, assert.Value(submitValues(t.Context(), store, inRound, "k", row{Small: 1}, "null")).Row, row{})
 
-	_, err := submitValues(t.Context(), store, writeThrough, "k", row{}, "unreadable")
+	_, err := submitValues(t.Context(), store, inRound, "k", row{}, "unreadable")
 	assert.ErrorIs(t, err, backends.ErrUndecodable)
 	assert.NotContains(t, fmt.Sprint(err), secret)
 }

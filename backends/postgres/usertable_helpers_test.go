@@ -48,15 +48,6 @@ const (
 		CREATE TABLE SCHEMA.late PARTITION OF SCHEMA.movement FOR VALUES FROM ('2020-01-01') TO (MAXVALUE);`
 )
 
-// judgingConfigs has a config for each way in which an input reaches the table that judges its row.
-var judgingConfigs = map[string]outbox.Config{
-	"defaults":      {},
-	"write-through": {},
-	"cache":         {CacheBytes: 1 << 20},
-	"shared keys":   {},
-	"window":        {Window: 100},
-}
-
 // stockTable is one process with the table movement, under the kind "stock".
 type stockTable struct {
 	t      *testing.T
@@ -64,6 +55,7 @@ type stockTable struct {
 	db     *postgres.DB
 	engine durable.Engine
 	store  *outbox.Store[movement]
+	limits outbox.Config
 }
 
 // newStockTable runs ddl in a new schema, for which SCHEMA stands.
@@ -87,10 +79,19 @@ func (s stockTable) anotherProcess(set func(*pgxpool.Config)) stockTable {
 	return s
 }
 
-// inTwoWrites returns s as a process whose new rows wait in their records.
-func (s stockTable) inTwoWrites() stockTable {
-	s.store = outbox.OnEngine[movement](postgres.InTwoWrites[movement](s.engine))
+// on returns s as a process whose batches take path.
+func (s stockTable) on(path commitPath) stockTable {
+	s.store, s.limits = pathStores[movement]{s.engine, s.store}.on(path), path.config
 	return s
+}
+
+func (s stockTable) withoutRetries() stockTable {
+	s.limits = withoutRetries(s.limits)
+	return s
+}
+
+func (s stockTable) call(ctx context.Context, key string, batch []movement) ([]outbox.Outcome[movement], error) {
+	return movementsWith(s.limits).Provide(s.store).Call(ctx, key, batch)
 }
 
 func openMovements(ctx context.Context, db *postgres.DB) (durable.Engine, error) {
@@ -115,8 +116,8 @@ func (s stockTable) rows() string {
 	return s.value("SELECT string_agg(id || ':' || number, ' ' ORDER BY sku, number) FROM SCHEMA.movement")
 }
 
-func (s stockTable) submit(config outbox.Config, key string, m movement) (outbox.Outcome[movement], error) {
-	outcomes, err := movementsWith(config).Provide(s.store).Call(s.t.Context(), key, []movement{m})
+func (s stockTable) submit(key string, m movement) (outbox.Outcome[movement], error) {
+	outcomes, err := s.call(s.t.Context(), key, []movement{m})
 	if err != nil {
 		return outbox.Outcome[movement]{}, err
 	}
@@ -124,9 +125,9 @@ func (s stockTable) submit(config outbox.Config, key string, m movement) (outbox
 }
 
 // book submits a good movement, which must get its row.
-func (s stockTable) book(config outbox.Config, key, id string) outbox.Result[movement] {
+func (s stockTable) book(key, id string) outbox.Result[movement] {
 	s.t.Helper()
-	outcome, err := s.submit(config, key, movementOf(id))
+	outcome, err := s.submit(key, movementOf(id))
 	assert.Must(s.t, err)
 	assert.Must(s.t, outcome.Err)
 	return outcome.Result

@@ -38,7 +38,7 @@ func TestATableJudgesItsRows_AConstraintOfAnInheritingTableRefusesTheInput(t *te
 			s := newStockTable(t, inheritingMovements+constraint+trigger, nil)
 
 			batch := []movement{movementOf("a"), secretMovement("b"), movementOf("c")}
-			_, errs := s.lanesByID(withoutRetries(sharedKeys)).SubmitAll(t.Context(), batch)
+			_, errs := s.withoutRetries().lanesByID().SubmitAll(t.Context(), batch)
 
 			assert.NoError(t, errs[0])
 			assert.NoError(t, errs[2])

@@ -42,7 +42,7 @@ const (
 func TestTableKindIsRefusedByTheBundledEngine(t *testing.T) {
 	t.Parallel()
 	s, ctx := newStockTable(t, plainMovements, nil), t.Context()
-	s.book(writeThrough, "k", "a")
+	s.book("k", "a")
 	fence := assert.Value(s.engine.Read(ctx, "k")).Fence
 	before := s.value(kindRecords)
 
@@ -96,9 +96,9 @@ func TestTableKindIsRefusedByTheBundledEngine(t *testing.T) {
 
 func TestTableKindStopsAnEarlierProcess(t *testing.T) {
 	t.Parallel()
-	for _, config := range []outbox.Config{{}, writeThrough, judgingConfigs["cache"], sharedKeys} {
+	for _, path := range commitPaths {
 		old, ctx := kindUnclaimed(t), t.Context()
-		write := movementsWith(config).Provide(old.store) // It keeps its cache.
+		write := movementsWith(path.config).Provide(old.on(path).store) // It keeps its cache.
 		assert.Value(write.Call(ctx, "k", []movement{movementOf("a")}))
 		assert.Value(write.Call(ctx, "k", []movement{movementOf("b")}))
 
@@ -118,7 +118,7 @@ func TestTableKindStopsAnEarlierProcess(t *testing.T) {
 		assert.ErrorContains(t, err, "OpenTable")
 
 		assert.Equal(t, s.value(kindRecords), before)
-		assert.Equal(t, s.book(config, "k", "c").Row.Number, 3)
+		assert.Equal(t, s.on(path).book("k", "c").Row.Number, 3)
 	}
 }
 
@@ -129,18 +129,18 @@ func TestTableKindSurvivesEditsThroughJSONB(t *testing.T) {
 
 	for _, format := range []string{"concat", "jsonb_pretty"} {
 		old := kindUnclaimed(t)
-		old.book(writeThrough, "k", "expired")
+		old.book("k", "expired")
 		old.run("DELETE FROM SCHEMA.view_row")
 		old.run(fmt.Sprintf(edit, format, 10))
 
 		s := old.anotherProcess(nil)
-		s.book(outbox.Config{}, "k", "a")
+		s.book("k", "a")
 		s.run(fmt.Sprintf(edit, format, 20))
-		assert.ErrorIs(t, assert.Err(old.submit(writeThrough, "k", movementOf("a"))), backends.ErrUndecodable)
+		assert.ErrorIs(t, assert.Err(old.submit("k", movementOf("a"))), backends.ErrUndecodable)
 
 		// Another takeover must not add a second tag.
 		s.run("DELETE FROM SCHEMA.record WHERE kind = ''")
-		s.anotherProcess(nil).book(writeThrough, "k", "b")
+		s.anotherProcess(nil).book("k", "b")
 		assert.Equal(t, s.rows(), "a:11 b:21")
 	}
 }
@@ -180,7 +180,7 @@ func TestTableKindFinishesAnInterruptedTakeover(t *testing.T) {
 func TestTableKindNoticesARowWrittenDuringTheTakeover(t *testing.T) {
 	t.Parallel()
 	s := kindUnclaimed(t)
-	s.book(writeThrough, "k", "a")
+	s.book("k", "a")
 	s.run(`DELETE FROM SCHEMA.view_row;
 		CREATE FUNCTION SCHEMA.old_program() RETURNS trigger LANGUAGE plpgsql AS
 			$$ BEGIN INSERT INTO SCHEMA.view_row VALUES ('stock', 'k', 'b', 1, '{}'); RETURN NULL; END $$;

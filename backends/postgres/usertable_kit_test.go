@@ -10,7 +10,6 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/sim"
 )
@@ -39,10 +38,9 @@ func tableKitRowOf(id string) tableKitRow {
 
 // tableKit is one run of the kit on a typed table.
 type tableKit struct {
-	config     outbox.Config
+	path       commitPath
 	definition string
 	key        func(n int) string // It may be nil.
-	twoWrites  bool               // Rows wait in their records, as those do that the table inherits.
 }
 
 const (
@@ -54,25 +52,20 @@ const (
 
 // tableKits has the runs by the names of their children.
 var tableKits = map[string]tableKit{
-	"table in two steps":     {definition: tableKitPlain, twoWrites: true},
-	"table with no options":  {definition: tableKitPlain},
-	"table with a cache":     {config: outboxtest.Cached, definition: tableKitByTime, key: numberedUUID},
-	"table with shared keys": {config: sharedKeys, definition: tableKitPlain},
-	"table as under Open":    {config: sharedAndCached, definition: tableKitPlain},
+	"table in two writes":  {path: inTwoWrites, definition: tableKitPlain},
+	"table without rounds": {path: withoutRound, definition: tableKitPlain},
+	"table in rounds":      {path: inRound, definition: tableKitPlain},
+	"table with a cache":   {path: fromCache, definition: tableKitByTime, key: numberedUUID},
 }
 
 func numberedUUID(n int) string { return fmt.Sprintf("abcdef00-0000-4000-8000-%012d", n) }
 
 func (k tableKit) store(db *postgres.DB) *outbox.Store[tableKitRow] {
-	engine := ensureTable[tableKitRow](db, "typed", k.definition)
-	if k.twoWrites {
-		engine = postgres.InTwoWrites[tableKitRow](engine)
-	}
-	return outbox.OnEngine[tableKitRow](engine)
+	return storesOf[tableKitRow](ensureTable[tableKitRow](db, "typed", k.definition)).on(k.path)
 }
 
 func (k tableKit) kit(open func(*testing.T) *outbox.Store[tableKitRow]) *outboxKit[tableKitRow] {
-	kit := sim.ForOutbox(open, k.config, tableKitRowOf)
+	kit := sim.ForOutbox(open, k.path.config, tableKitRowOf)
 	if k.key != nil {
 		kit.Key = k.key
 	}
@@ -100,7 +93,7 @@ func TestTableKit(t *testing.T) {
 			tellOutbox(s, kit)
 			kit.Child.Start = s.startsWriter(name)
 			kit.Child.Open = func(t *testing.T, dir string) outbox.Table[tableKitRow] { return s.leftByWriter(t, dir) }
-			if k.config.WriteThrough || k.config.SharedKeys { // The others commit as one of these, or as the bundled store does.
+			if !k.path.noRound && !k.path.twoWrites { // The others commit as one of these, or as the bundled store does.
 				kit.Server.Start = func(t *testing.T) (table outbox.Table[tableKitRow], kill, restart func()) { return s.start(t) }
 			}
 			kit.Test(t)

@@ -12,7 +12,6 @@ import (
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/outbox"
 )
 
 // triggerOf returns the SQL of a trigger with this definition, whose function has body.
@@ -29,11 +28,11 @@ const (
 var skippingSecrets = triggerOf(beforeSecret, "RETURN NULL")
 
 // wantLostRow checks that a secret movement of key fails, and leaves its state alone.
-func (s stockTable) wantLostRow(config outbox.Config, key string) {
+func (s stockTable) wantLostRow(key string) {
 	s.t.Helper()
 	before := assert.Value(s.engine.Read(s.t.Context(), key)).Fence
 
-	_, err := s.submit(config, key, secretMovement("lost"))
+	_, err := s.submit(key, secretMovement("lost"))
 	assert.Contains(s.t, fmt.Sprint(err), "a trigger has skipped")
 	assert.Equal(s.t, failure.IsBadInput(err), true)
 	assert.Equal(s.t, assert.Value(s.engine.Read(s.t.Context(), key)).Fence, before)
@@ -53,11 +52,11 @@ func TestATableJudgesItsRows_ARowThatATriggerTakesRefusesTheInput(t *testing.T) 
 	for name, ddl := range triggers {
 		t.Run(name, func(t *testing.T) {
 			s := newStockTable(t, plainMovements+ddl, nil)
-			for key, config := range commitPaths {
-				s.wantLostRow(config, fmt.Sprint(key))
-				s.book(config, fmt.Sprint(key), "b")
+			for key, path := range commitPaths {
+				s.on(path).wantLostRow(fmt.Sprint(key))
+				s.on(path).book(fmt.Sprint(key), "b")
 			}
-			assert.Equal(t, s.rows(), "b:1 b:1 b:1 b:1")
+			assert.Equal(t, s.rows(), "b:1 b:1 b:1")
 		})
 	}
 }
@@ -68,9 +67,9 @@ func TestALostRowFailsAloneInEveryQueryMode(t *testing.T) {
 
 	for _, mode := range queryModes {
 		process := s.anotherProcess(inMode(mode))
-		for path, config := range commitPaths {
-			batch := []movement{movementOf(fmt.Sprint("k", int(mode), path)), secretMovement("k lost")}
-			_, errs := process.lanesByID(config).SubmitAll(t.Context(), batch)
+		for n, path := range commitPaths {
+			batch := []movement{movementOf(fmt.Sprint("k", int(mode), n)), secretMovement("k lost")}
+			_, errs := process.on(path).lanesByID().SubmitAll(t.Context(), batch)
 			assert.NoError(t, errs[0])
 			assert.Equal(t, failure.IsBadInput(errs[1]), true)
 		}
@@ -91,11 +90,11 @@ func TestTableNoticesItsFirstTrigger(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newStockTable(t, test.table, nil)
 			inRounds := s.anotherProcess(nil)
-			s.book(writeThrough, "k", "a")
+			s.on(withoutRound).book("k", "a")
 
 			s.run(test.change)
-			s.wantLostRow(writeThrough, "k")
-			inRounds.wantLostRow(sharedKeys, "k")
+			s.on(withoutRound).wantLostRow("k")
+			inRounds.wantLostRow("k")
 		})
 	}
 }
@@ -106,12 +105,12 @@ func TestTableNoticesATriggerThatItsInsertHasWaitedFor(t *testing.T) {
 		s := newStockTable(t, ddl, nil)
 		s.config.LockTimeout = time.Minute
 		s = s.anotherProcess(nil)
-		s.book(writeThrough, "k", "a")
-		s.book(writeThrough, "k", "b")
+		s.on(withoutRound).book("k", "a")
+		s.on(withoutRound).book("k", "b")
 
 		migration := s.hold(triggerOf("TRIGGER react BEFORE INSERT ON SCHEMA."+table+" FOR EACH ROW", "RETURN NULL"))
 		var call sync.WaitGroup
-		call.Go(func() { s.wantLostRow(writeThrough, "k") })
+		call.Go(func() { s.on(withoutRound).wantLostRow("k") })
 
 		awaitWaiter(t, s.db.In("SCHEMA."+table))
 		assert.Must(t, migration.Commit(t.Context()))
@@ -123,8 +122,8 @@ func TestAWaitingRowThatATriggerTakesKeepsWaiting(t *testing.T) {
 	t.Parallel()
 	s := newStockTable(t, plainMovements+skippingSecrets, nil)
 
-	assert.Value(s.inTwoWrites().submit(outbox.Config{}, "k", secretMovement("a")))
-	assert.Equal(t, assert.Value(s.submit(writeThrough, "k", secretMovement("a"))).Result.Duplicate, true)
+	assert.Value(s.on(inTwoWrites).submit("k", secretMovement("a")))
+	assert.Equal(t, assert.Value(s.submit("k", secretMovement("a"))).Result.Duplicate, true)
 
 	row := durable.StoredRow{ID: "a", Body: []byte(`{"Warehouse":1,"Note":"SECRET"}`)}
 	assert.Contains(t, fmt.Sprint(s.engine.Put(t.Context(), "k", []durable.StoredRow{row})), "a trigger has skipped")
@@ -155,7 +154,7 @@ func TestTheCheckForLostRowsGivesUpOnALockedTable(t *testing.T) {
 func TestAConflictIsNoLostRow(t *testing.T) {
 	t.Parallel()
 	s := newStockTable(t, plainMovements+skippingSecrets, nil)
-	s.book(writeThrough, "k", "a")
+	s.book("k", "a")
 
 	fence := assert.Value(s.engine.Read(t.Context(), "k")).Fence
 	err := s.engine.Settle(t.Context(), "k", fence+1, nil, []durable.StoredRow{{ID: "b", Body: []byte(`{"Warehouse":1}`)}})

@@ -34,15 +34,14 @@ func TestTableFollowsAWidenedColumn(t *testing.T) {
 		{"id TYPE text", "length(id)", "51", func(m *movement) { m.ID = strings.Repeat("x", 51) }},
 	}
 
-	// Each process has another configuration and query mode.
+	// Each process has another path and query mode.
 	first := newStockTable(t, plainMovements+"ALTER TABLE SCHEMA.movement DROP CONSTRAINT movement_warehouse_fkey, ALTER at TYPE date", nil)
-	configs := []outbox.Config{judgingConfigs["cache"], sharedKeys, {}, judgingConfigs["window"], writeThrough}
+	paths := []commitPath{fromCache, inRound, inTwoWrites, withWindow, withoutRound}
 	var processes []stockTable
 	for i, mode := range queryModes {
-		s := first.anotherProcess(inMode(mode))
-		s.store = valueStoresOf[movement](s.engine).on(configs[i])
-		s.book(configs[i], fmt.Sprint(i), "a")
-		s.book(configs[i], fmt.Sprint(i), "b")
+		s := first.anotherProcess(inMode(mode)).on(paths[i])
+		s.book(fmt.Sprint(i), "a")
+		s.book(fmt.Sprint(i), "b")
 		processes = append(processes, s)
 	}
 
@@ -52,7 +51,7 @@ func TestTableFollowsAWidenedColumn(t *testing.T) {
 		widening.edit(&m)
 
 		for i, s := range processes {
-			outcome, err := s.submit(configs[i], fmt.Sprint(i), m)
+			outcome, err := s.submit(fmt.Sprint(i), m)
 			assert.Must(t, err)
 			assert.NoError(t, outcome.Err)
 			assert.Equal(t, s.value(fmt.Sprintf("SELECT %s FROM SCHEMA.movement WHERE sku = '%d' AND id = '%s'", widening.column, i, m.ID)), widening.want)
@@ -69,10 +68,8 @@ func TestTableIsMigratedUnderLoad(t *testing.T) {
 	progress := make(chan struct{})
 	done := make(chan struct{})
 
-	for process, config := range []outbox.Config{{}, judgingConfigs["cache"], sharedKeys} {
-		writer := s.anotherProcess(nil)
-		writer.store = valueStoresOf[movement](writer.engine).on(config)
-		lanes := writer.lanesByID(config)
+	for process, path := range []commitPath{inTwoWrites, fromCache, inRound} {
+		lanes := s.anotherProcess(nil).on(path).lanesByID()
 		for caller := range 6 {
 			callers.Go(func() {
 				for {
@@ -112,7 +109,7 @@ func TestTableWithAnAddedField(t *testing.T) {
 	}
 
 	old := newStockTable(t, plainMovements, nil)
-	old.book(writeThrough, "k", "a")
+	old.book("k", "a")
 	old.run("ALTER TABLE SCHEMA.movement ADD lot text")
 
 	db := open(t, admin, old.config)
@@ -120,12 +117,12 @@ func TestTableWithAnAddedField(t *testing.T) {
 	step := func(count int, id string) (int, withLot, error) {
 		return count + 1, withLot{movementOf(id), "new"}, nil
 	}
-	write := outbox.New(identity[string], step, writeThrough).Provide(outbox.OnEngine[withLot](engine))
+	write := outbox.New(identity[string], step, outbox.Config{}).Provide(outbox.OnEngine[withLot](engine))
 
 	outcomes := assert.Value(write.Call(t.Context(), "k", []string{"a", "b"}))
 	assert.Equal(t, outcomes[0].Result.Row.Lot, "")
-	assert.Equal(t, old.book(writeThrough, "k", "b").Duplicate, true)
-	assert.Equal(t, old.book(writeThrough, "k", "c").Row.Number, 3)
+	assert.Equal(t, old.book("k", "b").Duplicate, true)
+	assert.Equal(t, old.book("k", "c").Row.Number, 3)
 	assert.Equal(t, old.value("SELECT string_agg(id || lot, ' ') FROM SCHEMA.movement"), "bnew")
 }
 
@@ -157,21 +154,21 @@ func TestTableFailsCallsAsRetryableWhileItIsLocked(t *testing.T) {
 				s = s.anotherProcess(inMode(mode))
 
 				var callers sync.WaitGroup
-				for key, config := range judgingConfigs {
+				for key, path := range judgingPaths {
 					callers.Go(func() {
-						_, err := s.submit(withoutRetries(config), key, movementOf(fmt.Sprint(n)))
+						_, err := s.on(path).withoutRetries().submit(key, movementOf(fmt.Sprint(n)))
 						if !postgres.IsLockTimeout(err) || failure.IsPermanent(err) || !failure.IsNotWritten(err) {
 							t.Errorf("%s: got %v, want a transient refusal", key, err)
 						}
 					})
 				}
-				assert.Value(outboxtest.Pay(t.Context(), newReceipts(s.db), sharedKeys, "bundled", fmt.Sprint(n)))
+				assert.Value(outboxtest.Pay(t.Context(), newReceipts(s.db), outbox.Config{}, "bundled", fmt.Sprint(n)))
 				assert.Value(s.engine.Read(t.Context(), "cache"))
 				callers.Wait()
 
 				assert.Must(t, lock.Commit(t.Context()))
-				for key, config := range judgingConfigs {
-					assert.Equal(t, s.book(config, key, fmt.Sprint(n)).Row.Number, n+1)
+				for key, path := range judgingPaths {
+					assert.Equal(t, s.on(path).book(key, fmt.Sprint(n)).Row.Number, n+1)
 				}
 			}
 		})
@@ -202,16 +199,18 @@ func TestTableLeavesTheApplicationAConnectionDuringAMigration(t *testing.T) {
 
 	timeouts := make(lockTimeouts)
 	s := newStockTable(t, plainMovements, timeouts.watch)
-	configs := []outbox.Config{writeThrough, judgingConfigs["cache"], judgingConfigs["window"]}
+	paths := []commitPath{withoutRound, fromCache, withWindow}
 	const keys = 24
 	for key := range keys / 2 {
-		s.book(configs[key%3], fmt.Sprint(key), "before")
+		s.on(paths[key%3]).book(fmt.Sprint(key), "before")
 	}
 
 	lock := s.hold("ALTER TABLE SCHEMA.movement ADD lot text")
 	var callers sync.WaitGroup
 	for key := range keys {
-		callers.Go(func() { assert.NoError(t, assert.Err(s.submit(configs[key%3], fmt.Sprint(key), movementOf("during")))) })
+		callers.Go(func() {
+			assert.NoError(t, assert.Err(s.on(paths[key%3]).submit(fmt.Sprint(key), movementOf("during"))))
+		})
 	}
 
 	const waiting = "SELECT count(*) < 4 FROM pg_locks WHERE relation = 'SCHEMA.movement'::regclass AND NOT granted"
@@ -232,21 +231,21 @@ func TestTableWaitsForALockedRowWhileOtherKeysGoOn(t *testing.T) {
 	s.config.LockTimeout = storetest.Patience // The call has only one attempt.
 	s = s.anotherProcess(nil)
 
-	for key, config := range judgingConfigs {
-		s.book(config, key, "first")
+	for key, path := range judgingPaths {
+		s.on(path).book(key, "first")
 
 		for id, locked := range map[string]string{"record": "SCHEMA.record WHERE key = '" + key + "'", "parent": "SCHEMA.warehouse WHERE id = 2"} {
 			lock := s.hold("SELECT FROM " + locked + " FOR UPDATE")
 			m := movementOf(id)
 			m.Warehouse = 2
 			result := make(chan error, 1)
-			go func() { result <- assert.Err(s.submit(withoutRetries(config), key, m)) }()
+			go func() { result <- assert.Err(s.on(path).withoutRetries().submit(key, m)) }()
 
 			// A round gives up sooner.
 			waiting := fmt.Sprintf(`SELECT count(*) FROM pg_stat_activity
 				WHERE %d = ANY (pg_blocking_pids(pid)) AND query_start < now() - interval '50 ms'`, lock.Conn().PgConn().PID())
 			storetest.Until(t, "the write waits", func() bool { return s.value(waiting) != "0" || len(result) > 0 })
-			s.book(writeThrough, "another", key+id)
+			s.book("another", key+id)
 			assert.Equal(t, len(result), 0)
 
 			assert.Must(t, lock.Rollback(t.Context()))
@@ -270,11 +269,11 @@ func TestTableGoesOnBesideHangingWrites(t *testing.T) {
 
 	lock := s.hold("SELECT FROM SCHEMA.warehouse WHERE id = 2 FOR UPDATE")
 	result := make(chan error, 1)
-	go func() { result <- assert.Err(s.submit(withoutRetries(writeThrough), "a", movementOf("hangs"))) }()
+	go func() { result <- assert.Err(s.on(withoutRound).withoutRetries().submit("a", movementOf("hangs"))) }()
 
 	waiting := fmt.Sprintf("SELECT count(*) FROM pg_stat_activity WHERE %d = ANY (pg_blocking_pids(pid))", lock.Conn().PgConn().PID())
 	storetest.Until(t, "the write waits", func() bool { return s.value(waiting) != "0" || len(result) > 0 })
-	s.book(withoutRetries(writeThrough), "b", "goes on")
+	s.on(withoutRound).withoutRetries().book("b", "goes on")
 
 	assert.Must(t, lock.Rollback(t.Context()))
 	assert.NoError(t, <-result)

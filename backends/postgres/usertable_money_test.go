@@ -72,7 +72,7 @@ func moneyRowOf(text string) moneyRow {
 type moneyStore struct {
 	pool  *pgxpool.Pool
 	db    *postgres.DB
-	store valueStores[moneyRow]
+	store pathStores[moneyRow]
 }
 
 func newMoneyStore(t *testing.T, s *pgserver.Server, config postgres.Config) moneyStore {
@@ -94,21 +94,21 @@ func (m moneyStore) stored(t *testing.T, key, expressions string) (text string) 
 
 // checkKeepsAmounts takes the amount 1250 in two texts: one that the server accepts, and the one that it returns.
 func (m moneyStore) checkKeepsAmounts(t *testing.T, given, returned string) {
-	for path, config := range valuePaths {
-		t.Run(path, func(t *testing.T) {
-			_, err := submitValues(t.Context(), m.store, config, path, moneyRowOf(given), "a")
+	for name, path := range valuePaths {
+		t.Run(name, func(t *testing.T) {
+			_, err := submitValues(t.Context(), m.store, path, name, moneyRowOf(given), "a")
 			assert.Must(t, err)
 
-			assert.Equal(t, m.stored(t, path, `plain::numeric, pointer::numeric, wrapped::numeric, absent, "numeric"::numeric, number::numeric`),
+			assert.Equal(t, m.stored(t, name, `plain::numeric, pointer::numeric, wrapped::numeric, absent, "numeric"::numeric, number::numeric`),
 				"1234.50 -0.05 12.34 12.34 12.34")
-			assert.Equal(t, m.stored(t, path, "list::numeric[], grid::numeric[], named::numeric[]"), "{12.34,NULL} {{12.34},{12.34}} {12.34}")
-			assert.Equal(t, m.stored(t, path, "text::numeric, null_text::numeric, texts::numeric[]"), "1250.00 1250.00 {1250.00}")
+			assert.Equal(t, m.stored(t, name, "list::numeric[], grid::numeric[], named::numeric[]"), "{12.34,NULL} {{12.34},{12.34}} {12.34}")
+			assert.Equal(t, m.stored(t, name, "text::numeric, null_text::numeric, texts::numeric[]"), "1250.00 1250.00 {1250.00}")
 
 			// The record may still have the row of its last batch, so another one follows before the duplicate.
-			_, err = submitValues(t.Context(), m.store, config, path, moneyRowOf(given), "b")
+			_, err = submitValues(t.Context(), m.store, path, name, moneyRowOf(given), "b")
 			assert.Must(t, err)
 
-			duplicate, err := submitValues(t.Context(), m.store, config, path, moneyRow{}, "a")
+			duplicate, err := submitValues(t.Context(), m.store, path, name, moneyRow{}, "a")
 			assert.Must(t, err)
 			assert.Equal(t, string(assert.Value(json.Marshal(duplicate.Row))), string(assert.Value(json.Marshal(moneyRowOf(returned)))))
 		})
@@ -121,7 +121,7 @@ func (m moneyStore) checkRefuses(t *testing.T, text string) {
 		{Text: text}, {NullText: sql.NullString{String: text, Valid: true}}, {Texts: []string{"1", text}}, {NamedTexts: []string{text}},
 	}
 	for _, row := range rows {
-		_, err := submitValues(t.Context(), m.store, outbox.Config{WriteThrough: true}, "refused", row, "a")
+		_, err := submitValues(t.Context(), m.store, inRound, "refused", row, "a")
 		assert.Equal(t, failure.IsBadInput(err), true)
 		assert.Contains(t, fmt.Sprint(err), "lc_monetary")
 	}
@@ -158,7 +158,7 @@ func TestTableKeepsMoneyInGerman(t *testing.T) {
 		run(t, pool, db.In(plainMovements))
 
 		s := stockTable{t: t, store: outbox.OnEngine[movement](assert.Value(openMovements(t.Context(), db)))}
-		assert.Equal(t, s.book(sharedKeys, "k", "a").Row.Number, 1)
+		assert.Equal(t, s.book("k", "a").Row.Number, 1)
 	})
 }
 
@@ -184,7 +184,7 @@ func TestTableTakesAnEmptyDecimalForNoMoney(t *testing.T) {
 	t.Parallel()
 	m := newMoneyStore(t, server, newSchema(t))
 
-	_, err := submitValues(t.Context(), m.store, outbox.Config{WriteThrough: true}, "k", moneyRow{}, "a")
+	_, err := submitValues(t.Context(), m.store, inRound, "k", moneyRow{}, "a")
 	assert.Must(t, err)
 	assert.Equal(t, m.stored(t, "k", "number::numeric"), "0.00")
 }
@@ -195,7 +195,7 @@ func TestTableBlamesTheInputForADecimalThatIsNoMoney(t *testing.T) {
 
 	for _, digits := range []string{"NaN", "-Infinity", "100000000000000000000"} {
 		for _, row := range []moneyRow{{Plain: valueDecimal{digits}}, {Named: []valueDecimal{{"1"}, {digits}}}} {
-			_, err := submitValues(t.Context(), m.store, outbox.Config{WriteThrough: true}, "k", row, "a")
+			_, err := submitValues(t.Context(), m.store, inRound, "k", row, "a")
 			if !failure.IsBadInput(err) {
 				t.Errorf("%s: got %v, want a bad input", digits, err)
 			}

@@ -10,7 +10,6 @@ import (
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/outbox"
 )
 
 func TestTableKeepsNamesExactlyOrRefusesThem(t *testing.T) {
@@ -43,15 +42,15 @@ func TestTableKeepsNamesExactlyOrRefusesThem(t *testing.T) {
 			store := openValueTable[row](t, db)
 			good := test.kept[0]
 
-			for _, config := range valuePaths {
+			for _, path := range valuePaths {
 				s.run("DELETE FROM SCHEMA.t; DELETE FROM SCHEMA.record WHERE kind = 'values'")
 				for i, name := range test.kept {
-					assert.Equal(t, assert.Value(submitValues(t.Context(), store, config, name, row{}, good)).Duplicate, false)
-					assert.Equal(t, assert.Value(submitValues(t.Context(), store, config, good, row{}, name)).Duplicate, i == 0)
+					assert.Equal(t, assert.Value(submitValues(t.Context(), store, path, name, row{}, good)).Duplicate, false)
+					assert.Equal(t, assert.Value(submitValues(t.Context(), store, path, good, row{}, name)).Duplicate, i == 0)
 				}
 				for _, name := range test.refused {
-					wantBadValue(t, assert.Err(submitValues(t.Context(), store, config, name, row{}, good)))
-					wantBadValue(t, assert.Err(submitValues(t.Context(), store, config, good, row{}, name)))
+					wantBadValue(t, assert.Err(submitValues(t.Context(), store, path, name, row{}, good)))
+					wantBadValue(t, assert.Err(submitValues(t.Context(), store, path, good, row{}, name)))
 				}
 
 				for _, name := range test.kept {
@@ -114,16 +113,16 @@ func TestTableWithOddNames(t *testing.T) {
 
 				engine, err := postgres.OpenTable[oddlyNamed](t.Context(), db, fmt.Sprint("odd", i), table)
 				assert.Must(t, err)
-				store := valueStoresOf[oddlyNamed](engine)
+				store := storesOf[oddlyNamed](engine)
 
-				for _, config := range []outbox.Config{{}, judgingConfigs["cache"], sharedKeys} {
+				for _, path := range []commitPath{inTwoWrites, fromCache, inRound} {
 					for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}} {
-						result, err := submitValues(t.Context(), store, config, "k", row, ids...)
+						result, err := submitValues(t.Context(), store, path, "k", row, ids...)
 						assert.Must(t, err)
 						assert.Equal(t, result.Duplicate, false)
 					}
 
-					got := assert.Value(submitValues(t.Context(), store, config, "k", oddlyNamed{}, "b")).Row
+					got := assert.Value(submitValues(t.Context(), store, path, "k", oddlyNamed{}, "b")).Row
 					assert.Equal(t, oddlyNamed{Stored: got.Stored, Seq: got.Seq, Found: got.Found, Kind: got.Kind, Select: got.Select}, row)
 					assert.Must(t, engine.Delete(t.Context(), "k", assert.Value(engine.Read(t.Context(), "k")).Fence))
 				}

@@ -69,7 +69,7 @@ func TestTablesShareAKindOnRequest(t *testing.T) {
 	for start := range 2 {
 		for _, name := range []string{"SCHEMA.movement", "SCHEMA.posting"} {
 			tenant := assert.Value(s.processOn("stock", postgres.Table{Name: name, SharedKind: true}, nil))
-			assert.Equal(t, tenant.book(sharedKeys, name, fmt.Sprint(start)).Row.Number, start+1)
+			assert.Equal(t, tenant.book(name, fmt.Sprint(start)).Row.Number, start+1)
 		}
 	}
 }
@@ -80,7 +80,7 @@ func TestTablesThatHaveSharedAKeyRecoverUnderNewKinds(t *testing.T) {
 	s := newStockTable(t, plainMovements+createPosting, nil)
 	names := []string{"SCHEMA.movement", "SCHEMA.posting"}
 	for _, name := range names {
-		assert.Value(s.processOn("stock", postgres.Table{Name: name, SharedKind: true}, nil)).book(sharedKeys, "k", "a")
+		assert.Value(s.processOn("stock", postgres.Table{Name: name, SharedKind: true}, nil)).book("k", "a")
 	}
 
 	for i, name := range names {
@@ -110,7 +110,7 @@ func TestTableRefusesTheKindOfALockedTableInAnotherRolesSchema(t *testing.T) {
 func TestACopiedSchemaTakesItsOwnTable(t *testing.T) {
 	t.Parallel()
 	original, copied := newStockTable(t, plainMovements, nil), newStockTable(t, plainMovements, nil)
-	original.book(sharedKeys, "k", "a")
+	original.book("k", "a")
 
 	from := original.db.In("SCHEMA")
 	copied.run("DELETE FROM SCHEMA.record; INSERT INTO SCHEMA.record TABLE " + from + ".record;" +
@@ -124,7 +124,7 @@ func TestACopiedSchemaTakesItsOwnTable(t *testing.T) {
 	for _, s := range []stockTable{copied, original} {
 		next := assert.Value(s.processOn("stock", postgres.Table{Name: "SCHEMA.movement"}, nil))
 		next.wantStartNeeded(false)
-		assert.Equal(t, next.book(sharedKeys, "k", "b").Row.Number, 2)
+		assert.Equal(t, next.book("k", "b").Row.Number, 2)
 	}
 }
 
@@ -154,12 +154,12 @@ func TestTableTakesTheKindOfItsPredecessor(t *testing.T) {
 	for name, migration := range migrations {
 		t.Run(name, func(t *testing.T) {
 			s := newStockTable(t, plainMovements, nil)
-			s.book(sharedKeys, "k", "a")
+			s.book("k", "a")
 
 			s.run(migration)
 			next := assert.Value(s.processOn("stock", postgres.Table{Name: "SCHEMA.posting"}, nil))
 			next.wantStartNeeded(false)
-			assert.Equal(t, next.book(sharedKeys, "k", "b").Row.Number, 2)
+			assert.Equal(t, next.book("k", "b").Row.Number, 2)
 		})
 	}
 }

@@ -130,8 +130,8 @@ func (p plannedTable) use(last int) {
 	step := func(n int, _ string) (int, plannedRow, error) { return n + 1, plannedRow{}, nil }
 	fromZero := func(context.Context, string) (int, error) { return 0, nil }
 
-	for _, config := range commitPaths {
-		write := outbox.StartFrom(outbox.New(identity[string], step, config), fromZero).Provide(valueStoresOf[plannedRow](p.engine).on(config))
+	for _, path := range append([]commitPath{inTwoWrites}, commitPaths...) {
+		write := outbox.StartFrom(outbox.New(identity[string], step, path.config), fromZero).Provide(storesOf[plannedRow](p.engine).on(path))
 		cold := fresh()
 		for _, key := range []string{hot, cold} {
 			repeated := hot

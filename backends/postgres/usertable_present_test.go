@@ -9,7 +9,6 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -39,17 +38,16 @@ func (s stockTable) deleteKey(key string) {
 func TestATableJudgesItsRows_TheIDOfAnotherKeyIsABadInput(t *testing.T) {
 	t.Parallel()
 	forTablesWithUniqueIDs(t, func(t *testing.T, s stockTable) {
-		for _, config := range judgingConfigs {
-			s.book(config, "first", "a")
-			assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(config, "second", movementOf("a")))), true)
+		for _, path := range judgingPaths {
+			s.on(path).book("first", "a")
+			assert.Equal(t, failure.IsBadInput(assert.Err(s.on(path).submit("second", movementOf("a")))), true)
 
-			write := movementsWith(config).Provide(s.store) // It keeps its cache between the calls.
-			assert.Value(write.Call(t.Context(), "second", []movement{movementOf("b")}))
-			assert.Equal(t, failure.IsBadInput(assert.Err(write.Call(t.Context(), "second", []movement{movementOf("a")}))), true)
-			assert.Equal(t, s.book(config, "first", "a").Duplicate, true)
+			s.on(path).book("second", "b") // The next batch can start from the cache.
+			assert.Equal(t, failure.IsBadInput(assert.Err(s.on(path).submit("second", movementOf("a")))), true)
+			assert.Equal(t, s.on(path).book("first", "a").Duplicate, true)
 
 			s.deleteKey("first")
-			s.book(config, "second", "a")
+			s.on(path).book("second", "a")
 			assert.Equal(t, s.rows(), "b:1 a:2")
 			s.deleteKey("second")
 		}
@@ -63,13 +61,13 @@ func TestTableGivesAnIDToOneOfManyKeys(t *testing.T) {
 	s := newStockTable(t, movementsByID, nil)
 	processes := []stockTable{s, s.anotherProcess(nil)}
 
-	for name, config := range judgingConfigs {
+	for name, path := range judgingPaths {
 		for n := range ids {
 			id := fmt.Sprint(name, n)
 			errs := make([]error, keys)
 			var callers sync.WaitGroup
 			for key := range keys {
-				callers.Go(func() { _, errs[key] = processes[key%2].submit(config, fmt.Sprint(key), movementOf(id)) })
+				callers.Go(func() { _, errs[key] = processes[key%2].on(path).submit(fmt.Sprint(key), movementOf(id)) })
 			}
 			callers.Wait()
 
@@ -83,19 +81,19 @@ func TestTableGivesAnIDToOneOfManyKeys(t *testing.T) {
 			}
 		}
 	}
-	s.wantNumbered(ids * len(judgingConfigs))
+	s.wantNumbered(ids * len(judgingPaths))
 }
 
 func TestTableKeepsARowWaitingWhileAnotherKeyHasItsID(t *testing.T) {
 	t.Parallel()
 	forTablesWithUniqueIDs(t, func(t *testing.T, s stockTable) {
-		s.book(outbox.Config{}, "first", "a")
-		outcome := assert.Value(s.inTwoWrites().submit(outbox.Config{}, "second", movementOf("a")))
+		s.book("first", "a")
+		outcome := assert.Value(s.on(inTwoWrites).submit("second", movementOf("a")))
 		assert.Equal(t, outcome.Status, projected.Committed)
 		assert.Equal(t, outcome.Result.Duplicate, false)
 
 		s.run("UPDATE SCHEMA.movement SET id = 'renamed'")
-		s.book(outbox.Config{}, "second", "b")
+		s.book("second", "b")
 		assert.Equal(t, s.rows(), "renamed:1 a:1 b:2")
 	})
 }
@@ -112,10 +110,9 @@ func TestTableSkipsARowThatIsInsertedConcurrently(t *testing.T) {
 		body := []byte(`{"Number":2,"Warehouse":1}`)
 		rows := []durable.StoredRow{{ID: "a", Body: body}, {ID: "b", Body: body}, {ID: "b", Body: body}}
 		writes := []func(){func() { assert.NoError(t, s.engine.Put(t.Context(), "k", rows)) }}
-		for _, config := range valuePaths {
-			store := valueStoresOf[movement](s.engine).on(config)
+		for _, path := range valuePaths {
 			writes = append(writes, func() {
-				outcomes, err := movementsWith(withoutRetries(config)).Provide(store).Call(t.Context(), "k", []movement{movementOf("a"), movementOf("b")})
+				outcomes, err := s.on(path).withoutRetries().call(t.Context(), "k", []movement{movementOf("a"), movementOf("b")})
 				assert.NoError(t, err)
 				for _, outcome := range outcomes {
 					assert.NoError(t, outcome.Err)
@@ -142,18 +139,18 @@ func TestTableSkipsARowThatIsInsertedConcurrently(t *testing.T) {
 func TestTableNoticesThatItsIndexOnTheIDIsGone(t *testing.T) {
 	t.Parallel()
 	s := newStockTable(t, movementsByID, nil)
-	s.book(writeThrough, "k", "a")
+	s.book("k", "a")
 
 	s.run("ALTER TABLE SCHEMA.movement DROP CONSTRAINT movement_pkey, ADD CONSTRAINT rebuilt UNIQUE (id)")
-	s.book(withoutRetries(writeThrough), "k", "b")
+	s.on(withoutRound).withoutRetries().book("k", "b")
 
 	s.run("ALTER TABLE SCHEMA.movement DROP CONSTRAINT rebuilt")
-	_, err := s.submit(withoutRetries(writeThrough), "k", movementOf("c"))
+	_, err := s.on(withoutRound).withoutRetries().submit("k", movementOf("c"))
 	assert.ErrorContains(t, err, "needs a valid unique index")
 	assert.Equal(t, failure.IsBadInput(err), false)
 
 	s.run("ALTER TABLE SCHEMA.movement ADD UNIQUE (sku, id)")
-	s.book(writeThrough, "other", "a")
+	s.book("other", "a")
 	assert.Equal(t, s.rows(), "a:1 b:2 a:1")
 }
 
@@ -161,8 +158,8 @@ func TestTableMoveLosesNoRowToAnIndexOnTheID(t *testing.T) {
 	t.Parallel()
 	s := newMoveScene(t)
 	run(t, s.pool, "ALTER TABLE movement DROP CONSTRAINT movement_pkey, ADD PRIMARY KEY (id)")
-	s.add(s.old, writeThrough, "first", "a")
-	s.add(s.old, writeThrough, "second", "a")
+	s.add(s.old, "first", "a")
+	s.add(s.old, "second", "a")
 
 	before := s.contents()
 	assert.ErrorContains(t, s.move(), "movement_pkey")

@@ -73,7 +73,7 @@ func TestTableWarnsOfARefusalWithoutItsValues(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			s := newStockTable(t, plainMovements+test.ddl, nil)
-			_, err := s.submit(withoutRetries(sharedKeys), "SECRET key", secretMovement("SECRET ID"))
+			_, err := s.withoutRetries().submit("SECRET key", secretMovement("SECRET ID"))
 			assert.Equal(t, failure.IsNotWritten(err), true)
 			warnings.want(t, 1, "level=WARN", ".movement", test.says)
 		})
@@ -85,9 +85,9 @@ func TestTableWarnsOfRefusalsOnceAMinute(t *testing.T) {
 	ddl := plainMovements + onSecretNotes("RAISE 'no'")
 	tables := []stockTable{newStockTable(t, ddl, nil), newStockTable(t, ddl, nil)}
 
-	for key, config := range judgingConfigs {
-		tables[0].book(config, key, "a")
-		assert.Equal(t, tables[0].book(config, key, "a").Duplicate, true)
+	for key, path := range judgingPaths {
+		tables[0].on(path).book(key, "a")
+		assert.Equal(t, tables[0].on(path).book(key, "a").Duplicate, true)
 	}
 	warnings.want(t, 0)
 
@@ -99,8 +99,8 @@ func TestTableWarnsOfRefusalsOnceAMinute(t *testing.T) {
 		refuseAfter := func(wait time.Duration) {
 			time.Sleep(wait)
 			for _, s := range tables {
-				for key, config := range judgingConfigs {
-					assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(config, key, secretMovement("b")))), true)
+				for key, path := range judgingPaths {
+					assert.Equal(t, failure.IsBadInput(assert.Err(s.on(path).submit(key, secretMovement("b")))), true)
 				}
 			}
 		}
@@ -126,7 +126,7 @@ func TestTableDoesNotWarnOfARefusedDeletion(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			s := newStockTable(t, plainMovements+"ALTER TABLE SCHEMA.movement ALTER sku TYPE varchar(3)", nil)
-			s.book(sharedKeys, "k", "a")
+			s.book("k", "a")
 			s.run(test.ddl)
 
 			fence := assert.Value(s.engine.Read(t.Context(), "k")).Fence
@@ -136,7 +136,7 @@ func TestTableDoesNotWarnOfARefusedDeletion(t *testing.T) {
 			// The deletion has not used up the minute's warning.
 			bad := movementOf("b")
 			bad.Warehouse = 9
-			assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(sharedKeys, "k", bad))), true)
+			assert.Equal(t, failure.IsBadInput(assert.Err(s.submit("k", bad))), true)
 			warnings.want(t, 1, "sqlstate=23503")
 		})
 	}
@@ -158,8 +158,8 @@ func TestTableIsSentARoundsOnlyWriteOnce(t *testing.T) {
 		for _, key := range []string{"while the connection prepares its statements", "afterwards"} {
 			synctest.Wait()
 			sent.trips.Store(0)
-			assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(sharedKeys, key, bad))), true)
-			s.book(sharedKeys, key, "good")
+			assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(key, bad))), true)
+			s.book(key, "good")
 		}
 		assert.Equal(t, sent.trips.Load(), 4+2)
 	})
@@ -178,25 +178,25 @@ func TestTableGetsAFieldWithAForeignKey(t *testing.T) {
 
 	db := open(t, admin, old.config)
 	table := postgres.Table{Name: db.In("SCHEMA.movement"), Key: "sku", ID: "id"}
-	store := outbox.OnEngine[withOrigin](assert.Value(postgres.OpenTable[withOrigin](t.Context(), db, "stock", table)))
+	stores := storesOf[withOrigin](assert.Value(postgres.OpenTable[withOrigin](t.Context(), db, "stock", table)))
 
-	for key, config := range judgingConfigs {
+	for key, path := range judgingPaths {
 		book := func(id string, origin *int64) outbox.Result[withOrigin] {
 			step := func(count int, id string) (int, withOrigin, error) {
 				return count + 1, withOrigin{movementOf(id), origin}, nil
 			}
-			outcomes, err := outbox.New(identity[string], step, config).Provide(store).Call(t.Context(), key, []string{id})
+			outcomes, err := outbox.New(identity[string], step, path.config).Provide(stores.on(path)).Call(t.Context(), key, []string{id})
 			assert.Must(t, err)
 			assert.Must(t, outcomes[0].Err)
 			return outcomes[0].Result
 		}
-		old.book(config, key, "a")
+		old.on(path).book(key, "a")
 
 		// The first deployment leaves the field unset.
 		book("b", nil)
 		assert.Equal(t, book("a", nil).Duplicate, true)
-		assert.Equal(t, old.book(config, key, "b").Duplicate, true)
-		assert.Equal(t, old.book(config, key, "c").Row.Number, 3)
+		assert.Equal(t, old.on(path).book(key, "b").Duplicate, true)
+		assert.Equal(t, old.on(path).book(key, "c").Row.Number, 3)
 
 		// The second sets it.
 		book("d", new(int64(2)))

@@ -94,7 +94,7 @@ func newLockedStock(t *testing.T, on *pgserver.Server, scene lockScene) lockedSt
 	run(t, owner, s.db.In(plainMovements+invoices+countingWaits+scene.ddl))
 	s.engine = assert.Value(openMovements(t.Context(), s.db))
 	s.store = outbox.OnEngine[movement](s.engine)
-	s.book(outbox.Config{}, "k", "first")
+	s.book("k", "first")
 
 	holder := assert.Value(owner.Begin(t.Context()))
 	unlock := func() { _ = holder.Rollback(context.Background()) }

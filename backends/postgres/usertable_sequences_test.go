@@ -7,8 +7,6 @@ import (
 
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/suites/outboxtest"
-	"github.com/goferry/goferry/outbox"
 )
 
 const (
@@ -33,10 +31,10 @@ func TestATableJudgesItsRows_AnExhaustedSequenceBlamesNoInput(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newStockTable(t, plainMovements+test.ddl, nil)
 			s.run(fmt.Sprintf("SELECT setval('SCHEMA.movement_nr_seq', %d, false)", test.last))
-			s.book(outboxtest.Cached, "k", "last")
+			s.on(fromCache).book("k", "last")
 
-			for _, config := range []outbox.Config{outboxtest.Cached, writeThrough, sharedKeys} {
-				_, err := s.submit(config, "k", movementOf("next"))
+			for _, path := range []commitPath{fromCache, withoutRound, inRound} {
+				_, err := s.on(path).submit("k", movementOf("next"))
 				if failure.IsPermanent(err) || failure.IsBadInput(err) || !failure.IsNotWritten(err) {
 					t.Fatalf("got %v, want a transient refusal", err)
 				}
@@ -44,7 +42,7 @@ func TestATableJudgesItsRows_AnExhaustedSequenceBlamesNoInput(t *testing.T) {
 			}
 
 			s.run("ALTER TABLE SCHEMA.movement ALTER nr TYPE bigint, ALTER nr SET" + fromSequence)
-			s.book(sharedKeys, "k", "next")
+			s.book("k", "next")
 			assert.Equal(t, s.rows(), "last:1 next:2")
 		})
 	}
@@ -67,7 +65,7 @@ func TestATableJudgesItsRows_ARowThatOverflowsBesideASequenceIsBad(t *testing.T)
 			m := movementOf("a")
 			m.Warehouse = test.warehouse
 
-			_, err := newStockTable(t, plainMovements+test.ddl, nil).submit(sharedKeys, "k", m)
+			_, err := newStockTable(t, plainMovements+test.ddl, nil).submit("k", m)
 			if !failure.IsBadInput(err) {
 				t.Errorf("got %v, want a bad input", err)
 			}

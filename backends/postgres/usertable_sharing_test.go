@@ -18,13 +18,14 @@ import (
 
 // These tests check what a typed table shares with the bundled store: its keys among processes, its pool, and its DB.
 
-// commitPaths has a config for each way in which a batch is committed.
-var commitPaths = []outbox.Config{{}, writeThrough, outboxtest.Cached, sharedKeys}
-
 // receiptsInTable opens a table whose index does not stop a second row for an ID, so only the engine can.
 func receiptsInTable(db *postgres.DB, name string) *receiptStore {
+	return receiptStoresInTable(db, name).direct
+}
+
+func receiptStoresInTable(db *postgres.DB, name string) pathStores[outboxtest.Receipt] {
 	const definition = "(key text, id text, payment jsonb, after jsonb, PRIMARY KEY (key, id, after))"
-	return outbox.OnEngine[outboxtest.Receipt](ensureTable[outboxtest.Receipt](db, name, definition))
+	return storesOf[outboxtest.Receipt](ensureTable[outboxtest.Receipt](db, name, definition))
 }
 
 func TestTableWithUnroutedReplicas(t *testing.T) {
@@ -33,20 +34,20 @@ func TestTableWithUnroutedReplicas(t *testing.T) {
 		t.Skip("makes thousands of commits")
 	}
 
-	failuresWith := func(t *testing.T, options ...outbox.Config) int {
+	failuresWith := func(t *testing.T, paths ...commitPath) int {
 		config := newSchema(t)
 		var fleet []*replica
-		for _, option := range options {
+		for _, path := range paths {
 			db := withPoolOfFour(t, server.ConnString("postgres"), config)
-			fleet = append(fleet, newReplicaOn(t, db, receiptsInTable(db, "receipt"), option, 0))
+			fleet = append(fleet, newReplicaOn(t, db, receiptStoresInTable(db, "receipt").on(path), path.config, 0))
 		}
 		return runFleet(t, 10, fleet...)
 	}
 
-	t.Run("shared keys", func(t *testing.T) { assert.Equal(t, failuresWith(t, sharedKeys, sharedKeys, sharedKeys), 0) })
+	t.Run("rounds", func(t *testing.T) { assert.Equal(t, failuresWith(t, inRound, inRound, inRound), 0) })
 
-	// The others take no turns, so calls may fail.
-	t.Run("mixed options", func(t *testing.T) { failuresWith(t, sharedKeys, outbox.Config{}, outboxtest.Cached) })
+	// Not all of them take turns, so calls may fail.
+	t.Run("mixed paths", func(t *testing.T) { failuresWith(t, commitPaths...) })
 }
 
 // tablesShareAPool writes the same keys and IDs to two tables and a bundled kind at once, on every path.
@@ -54,12 +55,14 @@ func tablesShareAPool(t *testing.T, connString string, set func(*pgxpool.Config)
 	db := open(t, newPool(t, connString, set), newSchema(t))
 
 	var callers sync.WaitGroup
-	for _, store := range []*receiptStore{receiptsInTable(db, "first"), receiptsInTable(db, "second"), newReceipts(db)} {
-		for key, config := range commitPaths {
+	for _, stores := range []pathStores[outboxtest.Receipt]{
+		receiptStoresInTable(db, "first"), receiptStoresInTable(db, "second"), storesOf[outboxtest.Receipt](db.Kind("test")),
+	} {
+		for key, path := range commitPaths {
 			callers.Go(func() {
 				var numbers []int
 				for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}, {"a"}, {"b", "e"}} {
-					outcomes, err := outboxtest.Pay(t.Context(), store, config, fmt.Sprint(key), ids...)
+					outcomes, err := outboxtest.Pay(t.Context(), stores.on(path), path.config, fmt.Sprint(key), ids...)
 					assert.NoError(t, err)
 					for _, outcome := range outcomes {
 						numbers = append(numbers, outcome.Result.Row.After.Entries)
@@ -85,27 +88,26 @@ func TestTableOnAPoolOfOne(t *testing.T) {
 func TestTableRoundTripsPerBatch(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		config outbox.Config
-		want   []int64
+		path commitPath
+		want []int64
 	}{
-		{outbox.Config{}, []int64{2, 2, 2, 1}},
-		{writeThrough, []int64{2, 2, 2, 1}},
-		{outboxtest.Cached, []int64{2, 1, 1, 2}},
-		{sharedKeys, []int64{2, 2, 2, 2}},
-		{sharedAndCached, []int64{2, 1, 1, 3}},
+		{withoutRound, []int64{2, 2, 2, 1}},
+		{commitPath{config: outboxtest.Cached, noRound: true}, []int64{2, 1, 1, 2}},
+		{inRound, []int64{2, 2, 2, 2}},
+		{fromCache, []int64{2, 1, 1, 3}},
 	}
 	for _, test := range tests {
 		config := newSchema(t)
 		synctest.Test(t, func(t *testing.T) {
 			var sent statements
 			pool := newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) { c.ConnConfig.Tracer = &sent })
-			store := receiptsInTable(open(t, pool, config), "receipt")
+			store := receiptStoresInTable(open(t, pool, config), "receipt").on(test.path)
 			synctest.Wait()
 
 			tripsOf := func(key string) (trips []int64) {
 				for _, ids := range [][]string{{"a"}, {"b"}, {"c", "d"}, {"a"}} {
 					sent.trips.Store(0)
-					assert.Value(outboxtest.Pay(t.Context(), store, test.config, key, ids...))
+					assert.Value(outboxtest.Pay(t.Context(), store, test.path.config, key, ids...))
 					synctest.Wait()
 					trips = append(trips, sent.trips.Load())
 				}
@@ -122,7 +124,7 @@ func TestTableLagCountsItsOwnWaitingKeys(t *testing.T) {
 	ctx, s := t.Context(), newStockTable(t, plainMovements, nil)
 	write := movementsWith(outbox.Config{})
 
-	assert.Value(write.Fold.Provide(s.inTwoWrites().store).Call(ctx, "k", []movement{movementOf("a")}))
+	assert.Value(write.Fold.Provide(s.on(inTwoWrites).store).Call(ctx, "k", []movement{movementOf("a")}))
 	assert.Equal(t, assert.Value(s.engine.Lag(ctx)).Pending, 1)
 	assert.Equal(t, assert.Value(s.db.Kind("other").Lag(ctx)).Pending, 0)
 
@@ -137,10 +139,10 @@ func TestTableIsClosedDuringCalls(t *testing.T) {
 
 	var callers sync.WaitGroup
 	var acknowledged atomic.Int64
-	for key, config := range commitPaths {
+	for key, path := range commitPaths {
 		callers.Go(func() {
 			for id := 0; ; id++ {
-				outcome, err := s.submit(config, fmt.Sprint(key), movementOf(fmt.Sprint(id)))
+				outcome, err := s.on(path).submit(fmt.Sprint(key), movementOf(fmt.Sprint(id)))
 				if err != nil {
 					assert.ErrorIs(t, err, postgres.ErrClosed)
 					return

@@ -48,7 +48,7 @@ func TestTableTakesNoTemporalKeyForItsIndex(t *testing.T) {
 
 			engine, err := postgres.OpenTable[stay](t.Context(), db, "stays", table)
 			assert.Must(t, err)
-			write := outbox.New(identity[string], nextStay, withoutRetries(sharedKeys)).Provide(outbox.OnEngine[stay](engine))
+			write := outbox.New(identity[string], nextStay, withoutRetries(outbox.Config{})).Provide(outbox.OnEngine[stay](engine))
 			for _, isDuplicate := range []bool{false, true} {
 				outcomes, err := write.Call(t.Context(), "k", []string{"a", "b"})
 				assert.Must(t, err)

@@ -43,9 +43,9 @@ func TestATableJudgesItsRows_ABrokenTriggerBlamesNoInput(t *testing.T) {
 	for name, ddl := range faults {
 		t.Run(name, func(t *testing.T) {
 			s := newStockTable(t, movementsByTime+ddl, nil)
-			for key, config := range commitPaths {
+			for key, path := range commitPaths {
 				batch := []movement{movementOf(fmt.Sprint(key, "a")), secretMovement(fmt.Sprint(key, "b")), movementOf(fmt.Sprint(key, "c"))}
-				_, errs := s.lanesByID(config).SubmitAll(t.Context(), batch)
+				_, errs := s.on(path).lanesByID().SubmitAll(t.Context(), batch)
 
 				assert.NoError(t, errs[0])
 				assert.NoError(t, errs[2])
@@ -55,7 +55,7 @@ func TestATableJudgesItsRows_ABrokenTriggerBlamesNoInput(t *testing.T) {
 			}
 
 			s.run("DROP FUNCTION SCHEMA.react CASCADE")
-			assert.Equal(t, assert.Value(s.submit(sharedKeys, "0", secretMovement("0b"))).Result.Row.Number, 3)
+			assert.Equal(t, assert.Value(s.submit("0", secretMovement("0b"))).Result.Row.Number, 3)
 		})
 	}
 }
@@ -65,7 +65,7 @@ func TestTableLetsOnlyTheRowsWaitThatMeetABrokenTrigger(t *testing.T) {
 	t.Parallel()
 	for _, wrapped := range []bool{false, true} {
 		s := newStockTable(t, plainMovements+audited("(note text NOT NULL)"), nil)
-		var table outbox.Table[movement] = s.inTwoWrites().store
+		var table outbox.Table[movement] = s.on(inTwoWrites).store
 		if wrapped {
 			table = struct{ outbox.Table[movement] }{table}
 		}
@@ -74,7 +74,7 @@ func TestTableLetsOnlyTheRowsWaitThatMeetABrokenTrigger(t *testing.T) {
 		batch := []movement{secretMovement("a"), secretMovement("b"), secretMovement("c"), movementOf("d")}
 		outcomes := assert.Value(write.Call(t.Context(), "k", batch))
 		assert.Equal(t, outcomes[0].Status, projected.Committed)
-		s.book(outbox.Config{}, "k", "e")
+		s.book("k", "e")
 		assert.Equal(t, outcomes[3].Status, projected.Projected)
 		assert.Equal(t, s.rows(), "d:4 e:5")
 
@@ -103,7 +103,7 @@ func TestATableJudgesItsRows_ARuleInAFunctionRefusesTheInput(t *testing.T) {
 			bad := movementOf("a")
 			bad.Note = test.note
 
-			_, err := newStockTable(t, plainMovements+test.ddl, nil).submit(sharedKeys, "k", bad)
+			_, err := newStockTable(t, plainMovements+test.ddl, nil).submit("k", bad)
 			if !failure.IsBadInput(err) {
 				t.Errorf("got %v, want a bad input", err)
 			}
@@ -124,7 +124,7 @@ func TestTableQuotesNoNameThatATriggerHasBuilt(t *testing.T) {
 
 	for body, kept := range tests {
 		s := newStockTable(t, plainMovements+onSecretNotes(body), nil)
-		_, err := s.submit(withoutRetries(sharedKeys), "k", secretMovement("a"))
+		_, err := s.withoutRetries().submit("k", secretMovement("a"))
 
 		assert.Contains(t, fmt.Sprint(err), kept)
 		if strings.Contains(fmt.Sprint(err), "SECRET") {

@@ -20,37 +20,18 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"pgregory.net/rapid"
 
-	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 	"github.com/goferry/goferry/outbox"
 )
 
-// valuePaths are the ways of a row into its table. In the two steps, it passes through JSON.
-var valuePaths = map[string]outbox.Config{"two steps": {}, "write-through": {}, "shared keys": {}}
-
-// valueStores has the stores of one table for the valuePaths.
-type valueStores[Row any] struct{ direct, inTwoWrites *outbox.Store[Row] }
-
-func valueStoresOf[Row any](engine durable.Engine) valueStores[Row] {
-	return valueStores[Row]{outbox.OnEngine[Row](engine), outbox.OnEngine[Row](postgres.InTwoWrites[Row](engine))}
-}
-
-// on returns the store for a path. Unless config asks for one write, its rows wait in their records.
-func (s valueStores[Row]) on(config outbox.Config) *outbox.Store[Row] {
-	if config.WriteThrough || config.SharedKeys {
-		return s.direct
-	}
-	return s.inTwoWrites
-}
-
 // submitValues submits an input for each ID, whose step returns row, and returns the last result.
 func submitValues[Row any](
-	ctx context.Context, store valueStores[Row], config outbox.Config, key string, row Row, ids ...string,
+	ctx context.Context, store pathStores[Row], path commitPath, key string, row Row, ids ...string,
 ) (outbox.Result[Row], error) {
 	step := func(count int, _ string) (int, Row, error) { return count + 1, row, nil }
-	outcomes, err := outbox.New(func(id string) string { return id }, step, config).Provide(store.on(config)).Call(ctx, key, ids)
+	outcomes, err := outbox.New(func(id string) string { return id }, step, path.config).Provide(store.on(path)).Call(ctx, key, ids)
 	if err != nil {
 		return outbox.Result[Row]{}, err
 	}
@@ -89,11 +70,11 @@ func newValueTable[Row any](t *testing.T) postgres.Config {
 	return config
 }
 
-func openValueTable[Row any](t *testing.T, db *postgres.DB) valueStores[Row] {
+func openValueTable[Row any](t *testing.T, db *postgres.DB) pathStores[Row] {
 	t.Helper()
 	engine, err := postgres.OpenTable[Row](t.Context(), db, "values", postgres.Table{Name: db.In("SCHEMA.t"), Key: "k", ID: "i"})
 	assert.Must(t, err)
-	return valueStoresOf[Row](engine)
+	return storesOf[Row](engine)
 }
 
 type valueRow struct {
@@ -290,26 +271,26 @@ func valuesThatSQLSeesOtherwise(ctx context.Context, db *postgres.DB, key, id st
 }
 
 // checkValuesKept writes row on each path.
-func checkValuesKept(ctx context.Context, t assert.T, db *postgres.DB, store valueStores[valueRow], key string, row valueRow) {
+func checkValuesKept(ctx context.Context, t assert.T, db *postgres.DB, store pathStores[valueRow], key string, row valueRow) {
 	sent := row
 	sent.At = row.At.In(time.FixedZone("", 5*3600+1800))
 
-	for path, config := range valuePaths {
-		assert.Must(t, assert.Err(submitValues(ctx, store, config, key, sent, path)))
-		differing, err := valuesThatSQLSeesOtherwise(ctx, db, key, path, row)
+	for name, path := range valuePaths {
+		assert.Must(t, assert.Err(submitValues(ctx, store, path, key, sent, name)))
+		differing, err := valuesThatSQLSeesOtherwise(ctx, db, key, name, row)
 		assert.Must(t, err)
 		assert.EqualSlices(t, differing, nil)
 	}
 
-	for path, config := range valuePaths {
-		duplicate, err := submitValues(ctx, store, config, key, valueRow{}, path)
+	for name, path := range valuePaths {
+		duplicate, err := submitValues(ctx, store, path, key, valueRow{}, name)
 		assert.Must(t, err)
 
 		for _, field := range valueFields[valueRow]() {
 			got := reflect.ValueOf(duplicate.Row).FieldByIndex(field.Index).Interface()
 			want := reflect.ValueOf(row).FieldByIndex(field.Index).Interface()
 			if !reflect.DeepEqual(got, want) {
-				t.Errorf("%s: got the %s %#v, want %#v", path, field.Name, got, want)
+				t.Errorf("%s: got the %s %#v, want %#v", name, field.Name, got, want)
 			}
 		}
 	}

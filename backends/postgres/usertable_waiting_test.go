@@ -37,7 +37,7 @@ func (s stockTable) leaveWaiting(id string, warehouse int64) {
 	m := movementOf(id)
 	m.Warehouse = warehouse
 
-	assert.Equal(s.t, assert.Value(s.inTwoWrites().submit(outbox.Config{}, "k", m)).Status, projected.Committed)
+	assert.Equal(s.t, assert.Value(s.on(inTwoWrites).submit("k", m)).Status, projected.Committed)
 }
 
 // count returns the state of the key "k".
@@ -139,7 +139,7 @@ func TestATableJudgesItsRows_NoInputGetsPastAWrapper(t *testing.T) {
 	wantRefused := func(id string, count int) {
 		t.Helper()
 		for _, wrapped := range s.wrappers() {
-			for _, config := range []outbox.Config{{}, sharedKeys, judgingConfigs["window"]} {
+			for _, config := range []outbox.Config{{}, withWindow.config} {
 				_, err := movementsWith(config).Provide(wrapped.table).Call(t.Context(), "k", []movement{movementOf(id)})
 				wantRefusedAsWrapped(t, err)
 			}
@@ -150,7 +150,7 @@ func TestATableJudgesItsRows_NoInputGetsPastAWrapper(t *testing.T) {
 	wantRefused("of a new key", 0)
 
 	// The record keeps a copy of this row, which must not pass for one that waits.
-	s.inTwoWrites().book(outbox.Config{}, "k", "expired")
+	s.on(inTwoWrites).book("k", "expired")
 	s.run("DELETE FROM SCHEMA.movement")
 	wantRefused("expired", 1)
 
@@ -178,7 +178,7 @@ func TestTableCallsStaleProgressAConflict(t *testing.T) {
 	stale := assert.Value(s.engine.Read(t.Context(), "k"))
 
 	s.run("INSERT INTO SCHEMA.warehouse VALUES (9)")
-	s.book(outbox.Config{}, "k", "b")
+	s.book("k", "b")
 
 	assert.ErrorIs(t, assert.Err(s.engine.Commit(t.Context(), "k", stale.Fence, stale)), backends.ErrConflict)
 }
@@ -210,9 +210,9 @@ func TestTableLogsNothingOfInputsOrACorrection(t *testing.T) {
 		bookUnderOpen(t, s.store, "c")
 		assert.Equal(t, s.rows(), "a:1 b:2 c:11")
 
-		for key, config := range judgingConfigs {
-			s.book(config, key, "a")
-			s.book(config, key, "b")
+		for key, path := range judgingPaths {
+			s.on(path).book(key, "a")
+			s.on(path).book(key, "b")
 		}
 	})
 	assert.Equal(t, logged, "")
@@ -221,7 +221,7 @@ func TestTableLogsNothingOfInputsOrACorrection(t *testing.T) {
 func TestTableTakesACorrectionWhileItIsLocked(t *testing.T) {
 	t.Parallel()
 	s := newStockTable(t, plainMovements, nil)
-	s.book(outbox.Config{}, "k", "a")
+	s.book("k", "a")
 
 	s.hold("LOCK SCHEMA.movement")
 	s.correctCount(10)
@@ -245,7 +245,7 @@ func TestTableKeepsTheWaitingRowsOfAnEarlierProgram(t *testing.T) {
 	assert.Equal(t, s.rows(), "a:1")
 	assert.NotContains(t, string(assert.Value(s.engine.Read(t.Context(), "k")).Body), `"id":"a"`)
 
-	s.book(outbox.Config{}, "k", "c")
+	s.book("k", "c")
 	s.run("INSERT INTO SCHEMA.warehouse VALUES (9)")
 	sweep()
 	assert.Equal(t, s.rows(), "a:1 b:2 c:11")
@@ -254,7 +254,7 @@ func TestTableKeepsTheWaitingRowsOfAnEarlierProgram(t *testing.T) {
 
 func TestTableWarnsOfWaitingRowsApartFromRefusedInputs(t *testing.T) {
 	s := newStockTable(t, plainMovements, nil)
-	s.book(outbox.Config{}, "k", "a")
+	s.book("k", "a")
 
 	logged := loggedDuring(func() {
 		s.leaveWaiting("SECRET 1", 9)
@@ -267,7 +267,7 @@ func TestTableWarnsOfWaitingRowsApartFromRefusedInputs(t *testing.T) {
 	bad := movementOf("b")
 	bad.Warehouse = 9
 	logged = loggedDuring(func() {
-		assert.Equal(t, failure.IsBadInput(assert.Err(s.submit(sharedKeys, "other", bad))), true)
+		assert.Equal(t, failure.IsBadInput(assert.Err(s.submit("other", bad))), true)
 	})
 	wantOneWarning(t, logged, "postgres: a table refuses inputs", "bad_input=true")
 }

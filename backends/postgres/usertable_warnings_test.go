@@ -37,16 +37,15 @@ func wantOneWarning(t *testing.T, logged string, parts ...string) {
 func TestTableWarnsOnceOfAZeroOverADefault(t *testing.T) {
 	s := newStockTable(t, plainMovements+"ALTER TABLE SCHEMA.movement ALTER at SET DEFAULT now()", nil)
 
-	for key, config := range valuePaths {
-		process := s.anotherProcess(nil)
-		process.store = valueStoresOf[movement](process.engine).on(config)
+	for key, path := range valuePaths {
+		process := s.anotherProcess(nil).on(path)
 		bookWithoutTime := func(id string) string {
 			return loggedDuring(func() {
-				assert.NoError(t, assert.Value(process.submit(config, key, movement{ID: id, Warehouse: 1})).Err)
+				assert.NoError(t, assert.Value(process.submit(key, movement{ID: id, Warehouse: 1})).Err)
 			})
 		}
 
-		assert.Equal(t, loggedDuring(func() { process.book(config, key, "a") }), "")
+		assert.Equal(t, loggedDuring(func() { process.book(key, "a") }), "")
 		assert.Contains(t, bookWithoutTime("b"), "WARN", "overwrites the default", "column=at")
 
 		s.run("ALTER TABLE SCHEMA.movement ALTER number TYPE bigint")

@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
 	"github.com/goferry/goferry/backends/sheets/sheetstore"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 )
 
 const ledgerSheet = kind + " rows"

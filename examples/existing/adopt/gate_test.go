@@ -29,7 +29,7 @@ func TestTheApplicationCanUpdateTheEntriesOfBothCodes(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "prepare.sql", "adopt.sql")
 	d.run(addClerks)
-	wantBalance(t, d.open("shared").Book, Posting{"1", "a", 1}, 1001)
+	wantBalance(t, d.open("uncached").Book, Posting{"1", "a", 1}, 1001)
 	assert.NoError(t, d.tryUpdates())
 
 	d.runScript("leave.sql")
@@ -55,7 +55,7 @@ func TestTheCheckIsReplacedOnEitherSideOfTheSwitch(t *testing.T) {
 			d.run(addClerks)
 
 			// The new build is deployed first, so it must work with the CHECK.
-			bank := d.open("shared")
+			bank := d.open("uncached")
 			for _, script := range test.scripts {
 				d.runScript(released + script)
 				assert.Value(bank.Book(t.Context(), Posting{"1", script, 1}))
@@ -89,7 +89,7 @@ func TestTheCheckIsReplacedOnEitherSideOfTheSwitch(t *testing.T) {
 func TestAPostingInFlightReachesTheOldCodeAfterLeaving(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "prepare.sql", "adopt.sql")
-	bank := d.open("shared")
+	bank := d.open("uncached")
 
 	// The lock holds the posting in StartFrom, after it has chosen the outbox.
 	booked := make(chan struct{})

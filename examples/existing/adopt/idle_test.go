@@ -9,7 +9,7 @@ import (
 func TestAnAccountIsDeletedWithOrWithoutARecord(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "prepare.sql", "adopt.sql")
-	bank := d.open("shared")
+	bank := d.open("uncached")
 	wantBalance(t, bank.Book, Posting{"1", "a", 1}, 1001)
 	wantBalance(t, bank.Book, Posting{"3", "a", 1}, 1001)
 

@@ -30,7 +30,7 @@ func TestLoadedStates_LoadsThatHangOnTheWholePoolStopNoOtherAccount(t *testing.T
 	t.Parallel()
 	d := newDatabase(t, "prepare.sql", "adopt.sql")
 	d.run("CREATE TABLE opening AS SELECT * FROM account")
-	bank := d.open("shared")
+	bank := d.open("uncached")
 	book := bank.loadingWith(func(ctx context.Context, account string) (w Wallet, err error) {
 		err = bank.pool.QueryRow(ctx, "SELECT balance FROM opening WHERE id = $1", account).Scan(&w.Balance)
 		return w, err
@@ -58,7 +58,7 @@ func TestLoadedStates_LoadsThatHangOnTheWholePoolStopNoOtherAccount(t *testing.T
 func TestAStateFromBeforeTheSwitchIsLoadedAgain(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "prepare.sql")
-	bank := d.open("shared")
+	bank := d.open("uncached")
 
 	loads := 0
 	book := bank.loadingWith(func(context.Context, string) (Wallet, error) {
@@ -80,9 +80,9 @@ func TestAStateFromBeforeTheSwitchIsLoadedAgain(t *testing.T) {
 func TestARejectionOnALoadedStateWaitsForTheStandby(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "prepare.sql", "adopt.sql")
-	d.open("shared") // The first OpenTable writes.
+	d.open("uncached") // The first OpenTable writes.
 	d.address += " synchronous_commit=on"
-	bank := d.open("shared")
+	bank := d.open("uncached")
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

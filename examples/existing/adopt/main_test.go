@@ -155,7 +155,7 @@ func (d database) checkBooks() {
 		WHERE balance <> sum OR balance < 0`), 0)
 	assert.Equal(d.t, d.count("account AS a WHERE balance <> (SELECT sum(cents) FROM entry WHERE account = a.id)"), 0)
 
-	bank := d.open("shared")
+	bank := d.open("uncached")
 	for n := range accounts {
 		account := fmt.Sprint(n + 1)
 		record := assert.Value(bank.write.Fold.Read(bank.table, d.t.Context(), account))

@@ -38,6 +38,13 @@ func WriteForever(engine durable.Engine) error {
 	return ThroughKit(func(*testing.T) *outbox.Store[Receipt] { return store }).WriteForever(store)
 }
 
+// PlayOneBatch lets the kit commit one batch to table, without a fault.
+func PlayOneBatch(t *testing.T, table outbox.Table[Receipt]) {
+	t.Helper()
+	kit := sim.ForOutbox(func(*testing.T) outbox.Table[Receipt] { return table }, outbox.Config{}, ReceiptOf)
+	assert.NoError(t, kit.Play(table, sim.Scenario{Writers: []string{"a"}}, sim.Script()).Err)
+}
+
 // Pay submits one batch of payments with these IDs to key.
 func Pay(ctx context.Context, table outbox.Table[Receipt], config outbox.Config, key string, ids ...string) ([]outbox.Outcome[Receipt], error) {
 	batch := make([]Payment, len(ids))
