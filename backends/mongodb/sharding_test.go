@@ -180,19 +180,3 @@ func TestCallsCostTheirBatch(t *testing.T) {
 		t.Errorf("examined %d index keys and documents for a summary, want at most 20", examined[0])
 	}
 }
-
-// BenchmarkBatch appends batches of 100 entries to logs of two lengths.
-func BenchmarkBatch(b *testing.B) {
-	for _, length := range []int64{10_000, 1_000_000} {
-		b.Run(fmt.Sprint(length), func(b *testing.B) {
-			h := newDB(b, replicaSet)
-			assert.Must(b, h.logs.Register(b.Context(), "v"))
-			for range length / 2000 {
-				h.add(b, "k", 2000)
-			}
-			for n := length; b.Loop(); n += 100 {
-				h.call(b, "k", n, 100)
-			}
-		})
-	}
-}

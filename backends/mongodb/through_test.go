@@ -1,7 +1,6 @@
 package mongodb_test
 
 import (
-	"fmt"
 	"testing"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
@@ -50,14 +49,4 @@ func TestOneWriteKit(t *testing.T) {
 	kit := outboxtest.ThroughKit(func(*testing.T) *outbox.Store[outboxtest.Receipt] { return outbox.OnEngine[outboxtest.Receipt](engine) })
 	kit.Histories = 5
 	kit.Test(t)
-}
-
-func BenchmarkOutbox(b *testing.B) {
-	store := outbox.OnEngine[outboxtest.Receipt](newDB(b, replicaSet).Kind("test"))
-	write := outbox.New(outboxtest.Payment.Ident, outboxtest.Book, outbox.Config{}).Provide(store)
-
-	for n := 0; b.Loop(); n++ {
-		_, err := write.Call(b.Context(), "k", []outboxtest.Payment{{ID: fmt.Sprint(n)}})
-		assert.Must(b, err)
-	}
 }

@@ -64,8 +64,8 @@ func (c container) mkdir(tb testing.TB, name string) {
 	assert.Must(tb, errors.Join(os.MkdirAll(dir, 0o755), os.Chmod(dir, 0o777)))
 }
 
-// run runs this binary in the container, with the given environment and arguments, and fails if that fails.
-func (c container) run(tb testing.TB, env []string, args ...string) (output string, state *os.ProcessState) {
+// run runs this binary in the container, with the given arguments, and fails if that fails.
+func (c container) run(tb testing.TB, args ...string) (output string) {
 	tb.Helper()
 	self, err := os.Executable()
 	assert.Must(tb, err)
@@ -74,7 +74,7 @@ func (c container) run(tb testing.TB, env []string, args ...string) (output stri
 	defer os.Chmod(c.root, 0o755) // So that it can be removed.
 
 	cmd := exec.CommandContext(tb.Context(), self, args...)
-	cmd.Env = append(env, containerRoot+"="+c.root, "GOTMPDIR=/data") // That is for T.TempDir. SQLite ignores it.
+	cmd.Env = []string{containerRoot + "=" + c.root, "GOTMPDIR=/data"} // That is for T.TempDir. SQLite ignores it.
 
 	if os.Getuid() != 0 {
 		// An ordinary user may change the root directory only in a user namespace.
@@ -94,7 +94,7 @@ func (c container) run(tb testing.TB, env []string, args ...string) (output stri
 	if err != nil {
 		tb.Fatalf("in the container: %v\n%s", err, out)
 	}
-	return string(out), cmd.ProcessState
+	return string(out)
 }
 
 // inContainer runs test in a new process, in a container whose writable directories are /data and dirs.
@@ -110,7 +110,7 @@ func inContainer(t *testing.T, test func(t *testing.T), dirs ...string) {
 		c.mkdir(t, dir)
 	}
 
-	output, _ := c.run(t, nil, "-test.v", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
+	output := c.run(t, "-test.v", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$")
 	if !strings.Contains(output, "--- PASS: "+t.Name()+" ") {
 		t.Errorf("the test did not run in the container:\n%s", output)
 	}

@@ -17,7 +17,7 @@ var releasedRows = []Receipt{
 	{Payment: Payment{ID: "c", Cents: -3}, After: Account{Entries: 3, Cents: 117}},
 }
 
-// releasedKeys are the keys of those fixtures, which testdata/generate.sh has written.
+// releasedKeys are the keys of those fixtures.
 var releasedKeys = []struct {
 	name     string
 	window   int
