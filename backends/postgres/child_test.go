@@ -32,6 +32,9 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"table without rounds": connecting(tableKits["table without rounds"].writeForever),
 	"table in rounds":      connecting(tableKits["table in rounds"].writeForever),
 	"table with a cache":   connecting(tableKits["table with a cache"].writeForever),
+
+	"Open on a kind":  connecting(receiptStores["kind"].payForever),
+	"Open on a table": connecting(receiptStores["table"].payForever),
 }
 
 // child returns a command that runs one of children in another process.

@@ -202,7 +202,7 @@ func TestRoundTripsWithPreparations(t *testing.T) {
 				return trips
 			}
 			assert.EqualSlices(t, tripsOf("one write", engine), []int64{6, 4, 2})
-			assert.EqualSlices(t, tripsOf("two writes", outboxtest.InTwoWrites(engine)), []int64{6, 5, 4})
+			assert.EqualSlices(t, tripsOf("two writes", outboxtest.InTwoWrites(engine)), []int64{7, 5, 4}) // It reads the rows separately.
 		})
 	})
 }
