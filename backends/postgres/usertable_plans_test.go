@@ -153,7 +153,7 @@ func (p plannedTable) use(last int) {
 		return n + 1, plannedRow{}, nil
 	}
 	withRefs := outbox.StartFrom(outbox.NewWithRefs(identity[string], refs, readRefs, outbox.Config{}), fromZero)
-	assert.Value(withRefs.Provide(outbox.OnEngine[plannedRow](p.engine)).Call(ctx, hot, []string{added, fresh()}))
+	assert.Value(withRefs.Provide(storesOf[plannedRow](p.engine).on(withoutRound)).Call(ctx, hot, []string{added, fresh()}))
 
 	body := []byte("{}")
 	fence := assert.Value(p.engine.Read(ctx, hot)).Fence
