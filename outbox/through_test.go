@@ -197,7 +197,8 @@ func TestEveryDuplicateIsConfirmed(t *testing.T) {
 		{`{"outbox":[{"id":"a","row":1}],"version":1,"state":1}`, row, errDown},
 		{`{"version":1,"state":1,"window":{"ids":["a"],"outputs":[1]}}`, nil, errDown},
 	} {
-		engine := &hintedEngine{record: durable.StoredRecord{Fence: 1, Body: []byte(test.body)}, rows: test.rows, through: noFault, confirmErr: errDown}
+		record := durable.StoredRecord{Fence: 1, Body: []byte(test.body)}
+		engine := &hintedEngine{record: record, rows: test.rows, through: noFault, confirmErr: errDown}
 		config := outbox.Config{Window: strings.Count(test.body, "window")}
 		_, err := counter(config).Provide(outbox.OnEngine[int](engine)).Call(t.Context(), "k", []string{"a"})
 		assert.ErrorIs(t, err, test.want)

@@ -87,7 +87,7 @@ func ForOutbox[T outbox.Table[Row], Row any](
 	k.Input = func(_ string, n int) string { return k.usableInput(shortText(n)) } // A View may look for these IDs.
 	k.Log = func(record outbox.Record[[]string, Row]) []string { return record.State }
 	k.PendingKeys = outbox.Table[Row].PendingKeys
-	k.subject.WritesThrough = true   // Until the table is known.
+	k.subject.WritesThrough = mayTakeOneWrite[Row]
 	k.subject.ProjectsInParts = true // Insert need not be atomic.
 	k.subject.TableRow = func(result outbox.Result[Row]) string { return tablecheck.RowText(result.Row) }
 	k.subject.Table = tablecheck.Requests(config, row)
@@ -114,8 +114,6 @@ func ForOutbox[T outbox.Table[Row], Row any](
 		table := k.Open(t)
 		k.atomic.needed = tablecheck.IsAtomic(table)
 		k.atomic.ruledOut = !k.atomic.needed
-		_, isStore := table.(*outbox.Store[Row])
-		k.subject.WritesThrough = isStore || k.atomic.needed
 
 		checks := tablecheck.Checks[Row]{
 			Table: table, Config: config, Write: write, Row: row,
@@ -138,6 +136,12 @@ func ForOutbox[T outbox.Table[Row], Row any](
 		k.requestGaps = gaps
 	}
 	return k
+}
+
+// mayTakeOneWrite reports whether a commit to table may store its rows too.
+func mayTakeOneWrite[Row any](table outbox.Table[Row]) bool {
+	_, isStore := table.(*outbox.Store[Row])
+	return isStore || tablecheck.IsAtomic(table)
 }
 
 func (k *Kit[R, E, K, I, ID, S, O]) testRequests(t *testing.T) {
@@ -165,13 +169,13 @@ func (k *Kit[R, E, K, I, ID, S, O]) testAtomic(t *testing.T) {
 	fold, writesThrough := s.Fold, s.WritesThrough
 	defer func() { s.Fold, s.WritesThrough = fold, writesThrough }()
 
-	s.Fold, s.WritesThrough = k.atomic.with.Fold, true
+	s.Fold = k.atomic.with.Fold
 	through := *k
 	through.RefuseRow = nil // It needs rows that wait.
 	if !t.Run("six requests", func(t *testing.T) { through.test(t, false) }) {
 		return
 	}
 
-	s.Fold, s.WritesThrough = k.atomic.without.Fold, false
+	s.Fold, s.WritesThrough = k.atomic.without.Fold, nil
 	t.Run("five requests", func(t *testing.T) { k.test(t, true) })
 }

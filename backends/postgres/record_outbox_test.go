@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-
 	"github.com/goferry/goferry/internal/suites/ordertest"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
 )
