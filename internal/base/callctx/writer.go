@@ -35,8 +35,8 @@ type Writer struct {
 	conflicted bool        // guarded by mu
 	release    func()      // guarded by mu; may be called repeatedly
 	expiry     *time.Timer // guarded by mu; calls release, and is nil without a turn
-	leave      func()      // guarded by mu; nil unless the attempt is in a round: see Join
-	joined     time.Time   // guarded by mu; when leave was set
+	place      Place       // guarded by mu; nil unless the attempt is in a round: see Join
+	joined     time.Time   // guarded by mu; when place was set
 	tooSlow    bool        // guarded by mu; the last attempt in a round has taken longer than turnLimit
 }
 
@@ -92,17 +92,23 @@ func (w *Writer) Take(take func(wait, hold time.Duration) (release func())) {
 	}
 }
 
+// Place is the part that an attempt has in a round.
+type Place interface {
+	// Leave lets the round go on. It may be called repeatedly.
+	Leave()
+}
+
 // Join is Take for a turn in a transaction that several keys share, a round. Such a turn expires by itself, and is not kept
 // after a conflict. Join does nothing if w already has a turn, for which the round would wait.
 //
-// join is not told of a conflict that no turn could have prevented, because the attempt has outlasted it. The keys of a round
+// join returns nil if it has got no place. It is not told of a conflict that no turn could have prevented, because the attempt has outlasted it. The keys of a round
 // would otherwise wait for that writer in vain, on each of its retries.
-func (w *Writer) Join(join func(conflicted bool, wait time.Duration) (leave func())) {
+func (w *Writer) Join(join func(conflicted bool, wait time.Duration) Place) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	if w.expiry == nil && w.leave == nil {
-		w.leave = join(w.conflicted && !w.tooSlow, w.maxWait())
+	if w.expiry == nil && w.place == nil {
+		w.place = join(w.conflicted && !w.tooSlow, w.maxWait())
 		w.joined = time.Now()
 	}
 }
@@ -121,9 +127,9 @@ func (w *Writer) End(conflict bool) {
 	defer w.mu.Unlock()
 
 	w.conflicted = conflict
-	if w.leave != nil {
-		w.leave()
-		w.leave = nil
+	if w.place != nil {
+		w.place.Leave()
+		w.place = nil
 		w.tooSlow = time.Since(w.joined) > turnLimit
 	}
 	if w.expiry == nil {
