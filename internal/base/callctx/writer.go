@@ -101,8 +101,8 @@ type Place interface {
 // Join is Take for a turn in a transaction that several keys share, a round. Such a turn expires by itself, and is not kept
 // after a conflict. Join does nothing if w already has a turn, for which the round would wait.
 //
-// join returns nil if it has got no place. It is not told of a conflict that no turn could have prevented, because the attempt has outlasted it. The keys of a round
-// would otherwise wait for that writer in vain, on each of its retries.
+// join returns nil if it has got no place. It is not told of a conflict that no turn could have prevented, because the attempt
+// has outlasted it. The keys of a round would otherwise wait for that writer in vain, on each of its retries.
 func (w *Writer) Join(join func(conflicted bool, wait time.Duration) Place) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
