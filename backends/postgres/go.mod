@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270108164728-160ca8fbb631
+	github.com/goferry/goferry v0.0.0-20270108184911-c087bbc09946
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

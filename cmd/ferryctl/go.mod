@@ -3,9 +3,9 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270108164728-160ca8fbb631
+	github.com/goferry/goferry v0.0.0-20270108184911-c087bbc09946
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270105154400-cd9c35bcc135
-	github.com/goferry/goferry/backends/postgres v0.0.0-20270108152339-4d4b4f2a208d
+	github.com/goferry/goferry/backends/postgres v0.0.0-20270108184911-c087bbc09946
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20270108152339-4d4b4f2a208d
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
@@ -30,7 +30,7 @@ require (
 	github.com/coreos/go-semver v0.3.1 // indirect
 	github.com/coreos/go-systemd/v22 v22.7.0 // indirect
 	github.com/dustin/go-humanize v1.1.0 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20270105154400-cd9c35bcc135
+	github.com/goferry/goferry/backends/mongodb v0.0.0-20270108184911-c087bbc09946
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/grpc-ecosystem/grpc-gateway/v2 v2.31.0 // indirect
