@@ -20,7 +20,7 @@ func warnOfReplacedProject[Row any](project any) landed.OnProvide[Table[Row]] {
 
 		once.Do(func() {
 			loggerOf(table).Warn("outbox: Project has been replaced, but this table commits a batch in one write, which has no " +
-				"projection; if that function must see every batch, wrap Call instead, or wrap the table to get two writes")
+				`projection; if that function must see every batch, read "One write or two" in the documentation of package outbox`)
 		})
 	}
 }

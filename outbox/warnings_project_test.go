@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -13,6 +14,11 @@ func TestAReplacedProjectIsLoggedOnceIfItWouldMissBatches(t *testing.T) {
 		l, _ := newTxLedger(t, outbox.Config{})
 		opening := func(context.Context, string) (Account, error) { return Account{}, nil }
 		outbox.StartFrom(l.write, opening).Provide(l.table)
+		outbox.NewSweeper(l.write, l.table)
+		log.wantAfter(t, 0, 0)
+
+		empty, _ := newEmptyTxLedger(t, outbox.Config{})
+		outboxtest.PlayOneBatch(t, empty.table)
 		log.wantAfter(t, 0, 0)
 
 		project := l.write.Project
