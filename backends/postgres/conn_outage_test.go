@@ -18,6 +18,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 )
 
@@ -118,16 +119,21 @@ func TestServerIsDown(t *testing.T) {
 func TestStandby(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("starts a server")
+		t.Skip("starts two servers")
 	}
-	config := newSchema(t)
-	standby, err := server.Standby()
+
+	// A standby of the shared server would copy and sync the tables of all other tests before it starts.
+	primary := ownServer(t)
+	config := postgres.Config{}
+	assert.Must(t, postgres.Migrate(t.Context(), newPool(t, primary.ConnString("postgres"), nil), config))
+
+	standby, err := primary.Standby()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer standby.Close()
 	var failedOver atomic.Bool
-	pool := newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) {
+	pool := newPool(t, primary.ConnString("postgres"), func(c *pgxpool.Config) {
 		c.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 			if failedOver.Load() {
 				c.Host = filepath.Dir(standby.Socket())

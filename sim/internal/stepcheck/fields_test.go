@@ -49,6 +49,7 @@ func TestEveryFieldOfAPipelineIsConsidered(t *testing.T) {
 			"Retry",          // The kit has its own schedules.
 			"stepper",        // It undoes changes in place, which the kit reports.
 			"startsFromZero", // Only outbox.Open reads it.
+			"onProvide",      // It only warns of the user's own Project.
 			"_",
 		},
 		reflect.TypeOf(write): {
