@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
@@ -61,7 +62,10 @@ func TestTheTableDecidesTheWrites(t *testing.T) {
 	ways := map[string]func(*testing.T, table){
 		"by hand": func(t *testing.T, on table) { newLedger(t, on, outbox.Config{}).mustCall(payIn) },
 		"Open": func(t *testing.T, on table) {
-			assert.Value(newLedger(t, on, outbox.Config{}).open(outbox.Options{}).Submit(t.Context(), payIn))
+			opened := newLedger(t, on, outbox.Config{}).open(outbox.Options{})
+			synctest.Wait() // Between two writes, the sweeper's first scan would project the row too.
+
+			assert.Value(opened.Submit(t.Context(), payIn))
 		},
 		"the kit": outboxtest.PlayOneBatch,
 	}
