@@ -26,7 +26,7 @@ func TestOrderAfterALostReply_ARetryThatReordersItsBatchIsReported(t *testing.T)
 	defer func() { assert.NoError(t, checks.Set(before)) }()
 
 	s := turnstile()
-	s.Table = outbox.InMemory[int]() // The default table gets a failed commit again, so far fewer retries step their batch anew.
+	s.Table = outbox.InMemory[int]() // On the default table, most retries resend the commit and do not run the steps.
 
 	type record = outbox.Record[int, int]
 	landed.SetProof(&s.Write.Fold, func(outbox.Table[int], record, record, record) []string { return nil })
