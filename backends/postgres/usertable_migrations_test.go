@@ -190,7 +190,8 @@ func (l lockTimeouts) watch(c *pgxpool.Config) {
 	}
 }
 
-// Some callers are blocked in their read, and others, which have a cache or a window, in their write.
+// Some callers are blocked in their read, and others, which have a cache or a window, in their write. None gets a round,
+// because a round may take the last connection until its brief lock timeout.
 func TestTableLeavesTheApplicationAConnectionDuringAMigration(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -199,6 +200,7 @@ func TestTableLeavesTheApplicationAConnectionDuringAMigration(t *testing.T) {
 
 	timeouts := make(lockTimeouts)
 	s := newStockTable(t, plainMovements, timeouts.watch)
+	s.store = outbox.OnEngine[movement](postgres.WithoutRounds[movement](s.engine))
 	paths := []commitPath{withoutRound, fromCache, withWindow}
 	const keys = 24
 	for key := range keys / 2 {
