@@ -193,14 +193,15 @@ func (s *Server) start() error {
 	if err := s.launch(process); err != nil {
 		return err
 	}
-	for {
+	// Each check starts a process. Without the pause, they would take as much CPU as the server's start.
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, 320*time.Millisecond) {
 		unready := s.run("pg_isready", "-q", "-h", s.dir)
 		if unready == nil {
 			return nil
 		}
 		select {
 		case <-s.exited:
-		default:
+		case <-time.After(pause):
 			if time.Now().Before(deadline) {
 				continue
 			}
