@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/mongodb
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270108190003-7a33ac5c8649
+	github.com/goferry/goferry v0.0.0-20270109115005-2d1565fd76d6
 	go.mongodb.org/mongo-driver/v2 v2.11.0
 	golang.org/x/sync v0.25.0
 )

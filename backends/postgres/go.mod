@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270108190003-7a33ac5c8649
+	github.com/goferry/goferry v0.0.0-20270109115005-2d1565fd76d6
 	github.com/jackc/pgx/v5 v5.13.0
 )
 
