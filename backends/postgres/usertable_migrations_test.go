@@ -218,7 +218,9 @@ func TestTableLeavesTheApplicationAConnectionDuringAMigration(t *testing.T) {
 	const waiting = "SELECT count(*) < 4 FROM pg_locks WHERE relation = 'SCHEMA.movement'::regclass AND NOT granted"
 	for range 30 {
 		<-timeouts
-		assert.Equal(t, s.value(waiting), "true")
+		for range 20 { // The timeout has just freed a connection, so the first count proves little.
+			assert.Equal(t, s.value(waiting), "true")
+		}
 		run(t, s.db.Pool(), "SELECT 1")
 	}
 
