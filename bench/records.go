@@ -108,7 +108,7 @@ func (c cell) measure(ctx context.Context, w load.Window, p *probe) (load.Sample
 	}
 	write := p.writer(c.view)
 	if c.lanes {
-		lanes := ferry.PerKey(ferry.Config{}, func(entry) string { return keys[0] }, write)
+		lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(entry) string { return keys[0] }, write)
 		defer lanes.Close(ctx)
 		write = func(ctx context.Context, _ string, batch []entry) ([]uint64, error) {
 			out, err := lanes.Submit(ctx, batch[0])

@@ -90,7 +90,7 @@ func openShop(processes int, retry schedule.Schedule) *shop {
 			}
 			return outs, err
 		}
-		lanes := ferry.PerKey(ferry.Config{}, func(e peer.Entry) string { return e.Key }, counted)
+		lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(e peer.Entry) string { return e.Key }, counted)
 		s.processes = append(s.processes, lanes)
 	}
 	return s

@@ -44,7 +44,7 @@ func TestIsBadInput(t *testing.T) {
 // A read that fails for one ID fails its whole batch, which may also have the retry of a stored input.
 func TestTheErrorOfSeveralInputsBlamesNone(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		lanes := ferry.PerKey(ferry.Config{Linger: time.Second}, func(int) int { return 0 }, func(context.Context, int, []int) ([]int, error) {
+		lanes := ferry.PerKey(ferry.Config{Linger: time.Second, Values: ferry.NoValues}, func(int) int { return 0 }, func(context.Context, int, []int) ([]int, error) {
 			return nil, &backends.Error{Op: "read", Class: backends.ErrRefused, Err: backends.ErrInvalid}
 		})
 		defer func() { assert.NoError(t, lanes.Close(t.Context())) }()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 )
 
 // The tests in this file count allocations and goroutines of the whole process, so none is
@@ -18,7 +19,7 @@ import (
 
 func TestAllocationsOfABatchOfOne(t *testing.T) {
 	outs := make([]int, 1)
-	f := ferry.PerKey(ferry.Config{}, func(input int) int { return input }, func(context.Context, int, []int) ([]int, error) { return outs, nil })
+	f := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(input int) int { return input }, func(context.Context, int, []int) ([]int, error) { return outs, nil })
 	ctx := t.Context()
 	submit := func() {
 		if _, err := f.Submit(ctx, 1); err != nil {
@@ -36,7 +37,7 @@ func TestAllocationsOfAFullBatch(t *testing.T) {
 	const size, rounds = 16, 200
 	var calls int
 	outs := make([]int, size)
-	f := ferry.PerKey(ferry.Config{MaxBatch: size, Linger: 1 << 62}, func(input int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+	f := ferry.PerKey(ferry.Config{MaxBatch: size, Linger: 1 << 62, Values: ferry.NoValues}, func(input int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 		calls++
 		return outs[:len(inputs)], nil
 	})
@@ -83,7 +84,7 @@ func TestAllocationsOfAStringKey(t *testing.T) {
 func allocationsOfALane[K comparable](t *testing.T, size int, key K) float64 {
 	inputs := make([]int, size)
 	config := ferry.Config{MaxBatch: size, Linger: 1 << 62}
-	f := ferry.PerKey(config, func(int) K { return key }, func(context.Context, K, []int) ([]int, error) { return inputs, nil })
+	f := ferry.PerKey(lanedefaults.ForAnyStore(config), func(int) K { return key }, func(context.Context, K, []int) ([]int, error) { return inputs, nil })
 	defer f.Close(t.Context())
 
 	return testing.AllocsPerRun(200, func() { f.SubmitAll(t.Context(), inputs) })
@@ -111,7 +112,7 @@ func TestIdleKeysCostNothing_MemoryIsFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const small, large = 4_000, 100_000
 		var gate chan struct{}
-		f := ferry.PerKey(ferry.Config{MaxQueued: -1, MaxInFlight: 50}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+		f := ferry.PerKey(ferry.Config{MaxQueued: -1, MaxInFlight: 50, Values: ferry.NoValues}, func(input int) int { return input }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			<-gate
 			return inputs, nil
 		})

@@ -30,7 +30,7 @@ func ExamplePerKey() {
 		return outs, nil
 	}
 	ctx := context.Background()
-	lanes := ferry.PerKey(ferry.Config{}, account, write)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, account, write)
 	for _, amount := range []int{100, -30, 5} {
 		balance, err := lanes.Submit(ctx, Entry{Account: "alice", Amount: amount})
 		fmt.Println(balance, err)
@@ -46,7 +46,7 @@ func ExamplePerKey() {
 // The answers are in the order of the inputs, whichever lane was first.
 func ExampleFerry_SubmitAll() {
 	ctx := context.Background()
-	lanes := ferry.PerKey(ferry.Config{}, account, func(_ context.Context, _ string, entries []Entry) ([]int, error) {
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, account, func(_ context.Context, _ string, entries []Entry) ([]int, error) {
 		var outs []int
 		for _, e := range entries {
 			outs = append(outs, e.Amount)
@@ -66,9 +66,10 @@ func ExampleOverflow() {
 	ctx := context.Background()
 	started, refused, finish := make(chan bool, 2), make(chan bool), make(chan bool)
 	lanes := ferry.PerKey(
-		ferry.Config{MaxInFlight: 1, MaxQueued: 1, Overflow: ferry.Reject, Observer: ferry.Observer{
-			Overloaded: func(any, ferry.Bound) { close(refused) },
-		}},
+		ferry.Config{
+			Values: ferry.NoValues, MaxInFlight: 1, MaxQueued: 1, Overflow: ferry.Reject, Observer: ferry.Observer{
+				Overloaded: func(any, ferry.Bound) { close(refused) },
+			}},
 		account,
 		func(_ context.Context, _ string, entries []Entry) ([]int, error) {
 			started <- true
@@ -103,13 +104,14 @@ func ExampleOverflow() {
 func ExampleObserver() {
 	ctx := context.Background()
 	lanes := ferry.PerKey(
-		ferry.Config{Observer: ferry.Observer{
-			BatchStarted: func(ctx context.Context, b ferry.Batch) context.Context {
-				fmt.Println("started:", b.Key, b.Size)
-				return ctx // Or one with a span.
-			},
-			BatchEnded: func(_ context.Context, b ferry.Batch, err error) { fmt.Println("ended:", b.Key, err) },
-		}},
+		ferry.Config{
+			Values: ferry.NoValues, Observer: ferry.Observer{
+				BatchStarted: func(ctx context.Context, b ferry.Batch) context.Context {
+					fmt.Println("started:", b.Key, b.Size)
+					return ctx // Or one with a span.
+				},
+				BatchEnded: func(_ context.Context, b ferry.Batch, err error) { fmt.Println("ended:", b.Key, err) },
+			}},
 		account,
 		func(context.Context, string, []Entry) ([]int, error) { return nil, errors.New("disk full") },
 	)
@@ -129,7 +131,7 @@ func ExampleNotSent() {
 	ctx := context.Background()
 	var record []string
 	failures := 2
-	lanes := ferry.PerKey(ferry.Config{}, account, func(_ context.Context, _ string, entries []Entry) ([]int, error) {
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, account, func(_ context.Context, _ string, entries []Entry) ([]int, error) {
 		var positions []int
 		for _, e := range entries {
 			at := slices.Index(record, e.ID)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 )
 
 // The compiler builds the whole ferry again for each combination of type arguments, which takes most of a second, and
@@ -19,7 +20,7 @@ type (
 func openPerKey[K comparable, I, O any](
 	t *testing.T, cfg ferry.Config, keyOf func(I) K, call func(context.Context, K, []I) ([]O, error),
 ) *ferry.Ferry[K, I, O] {
-	f := ferry.PerKey(cfg, keyOf, call)
+	f := ferry.PerKey(lanedefaults.ForAnyStore(cfg), keyOf, call)
 	closeAtEnd(t, f.Close)
 	return f
 }

@@ -155,7 +155,7 @@ func TestNoOvertaking_InputsThatCannotBeDescribed(t *testing.T) {
 			return keyOf(input.(string))
 		}
 		call := func(_ context.Context, _ any, inputs []any) ([]any, error) { return inputs, nil }
-		f := ferry.PerKeyWeighed(ferry.Config{}, oddKeyOf, func(input any) int { return weigh(input.(string)) }, call)
+		f := ferry.PerKeyWeighed(ferry.Config{Values: ferry.NoValues}, oddKeyOf, func(input any) int { return weigh(input.(string)) }, call)
 		defer f.Close(t.Context())
 
 		_, errs := f.SubmitInOrder(t.Context(), []any{"unhashable", "NaN", "nil"})
@@ -241,7 +241,7 @@ func TestAFerryWithoutOrderRefusesSubmitInOrder(t *testing.T) {
 	_, keyless := ferry.Keyless(ferry.Config{Values: ferry.NoValues}, unused).SubmitInOrder(t.Context(), inputs)
 	_, lookup := ferry.Lookup(ferry.Config{Values: ferry.NoValues}, func(context.Context, []string) (map[string]int, error) { panic("sent") }).
 		SubmitInOrder(t.Context(), inputs)
-	_, ranked := ferry.PerKey(ferry.Config{}, keyOf, func(context.Context, string, []string) ([]string, error) { panic("sent") }).
+	_, ranked := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, keyOf, func(context.Context, string, []string) ([]string, error) { panic("sent") }).
 		WithRank(func(string) int64 { return 0 }).
 		SubmitInOrder(t.Context(), inputs)
 

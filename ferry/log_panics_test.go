@@ -8,6 +8,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 )
 
 func TestLogObserverSaysWhereAFunctionHasPanicked(t *testing.T) {
@@ -38,7 +39,7 @@ func TestLogObserverSaysWhereAFunctionHasPanicked(t *testing.T) {
 			config := ferry.Config{Observer: ferry.Observers(own, ferry.LogObserver(log.logger()))}
 			key := func(int) string { run("key"); return "k" }
 			call := func(_ context.Context, _ string, inputs []int) ([]int, error) { run("call"); return inputs, nil }
-			f := ferry.PerKey(config, key, call).
+			f := ferry.PerKey(lanedefaults.ForAnyStore(config), key, call).
 				WithWeight(func(int) int { run("weight"); return 1 }).
 				WithRank(func(int) int64 { run("rank"); return 0 })
 

@@ -21,6 +21,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -1148,7 +1149,7 @@ func (m *machine) open(f form) {
 		return
 	}
 
-	perKey := ferry.PerKeyWeighed(m.cfg, func(id int) string { return m.parcel(id).key }, weight, m.call)
+	perKey := ferry.PerKeyWeighed(lanedefaults.ForAnyStore(m.cfg), func(id int) string { return m.parcel(id).key }, weight, m.call)
 	if f.ranked {
 		perKey.WithRank(rank)
 	}

@@ -198,14 +198,15 @@ func visitEverywhere(t *testing.T, overflow ferry.Overflow) {
 		}
 	}
 	f = ferry.PerKeyWeighed(
-		ferry.Config{MaxQueued: 2, MaxQueuedPerKey: 1, Overflow: overflow, Observer: ferry.Observer{
-			BatchStarted: func(ctx context.Context, b ferry.Batch) context.Context {
-				depth(b.Key.(string), "BatchStarted")
-				return ctx
-			},
-			BatchEnded: func(_ context.Context, b ferry.Batch, _ error) { depth(b.Key.(string), "BatchEnded") },
-			Overloaded: func(key any, _ ferry.Bound) { depth(key.(string), "Overloaded") },
-		}},
+		ferry.Config{
+			Values: ferry.NoValues, MaxQueued: 2, MaxQueuedPerKey: 1, Overflow: overflow, Observer: ferry.Observer{
+				BatchStarted: func(ctx context.Context, b ferry.Batch) context.Context {
+					depth(b.Key.(string), "BatchStarted")
+					return ctx
+				},
+				BatchEnded: func(_ context.Context, b ferry.Batch, _ error) { depth(b.Key.(string), "BatchEnded") },
+				Overloaded: func(key any, _ ferry.Bound) { depth(key.(string), "Overloaded") },
+			}},
 		func(input string) string { depth(input, "keyOf"); return input },
 		func(input string) int { depth(input, "weigh"); return 0 },
 		func(_ context.Context, key string, inputs []string) ([]string, error) {
@@ -232,12 +233,12 @@ func visitEverywhere(t *testing.T, overflow ferry.Overflow) {
 func TestNoSelfDeadlock_ASubmitFromInsideItsCallIsRefused(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var f, through *ferry.Ferry[string, string, string]
-		through = ferry.PerKey(ferry.Config{}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
+		through = ferry.PerKey(ferry.Config{Values: ferry.NoValues}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
 			out, err := f.Submit(ctx, inputs[0])
 			return []string{out}, err
 		})
 		var kept context.Context
-		f = ferry.PerKey(ferry.Config{MaxInFlight: 1}, keyOf, func(ctx context.Context, key string, inputs []string) ([]string, error) {
+		f = ferry.PerKey(ferry.Config{MaxInFlight: 1, Values: ferry.NoValues}, keyOf, func(ctx context.Context, key string, inputs []string) ([]string, error) {
 			switch key {
 			case "i":
 				_, err := f.Submit(ctx, "a1")

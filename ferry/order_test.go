@@ -74,7 +74,7 @@ func TestPerKeyOrder_OneBatchOfAKeyWhileLanesAreRemadeAndCallersLeave(t *testing
 	t.Parallel()
 	var mu sync.Mutex
 	out, calls := map[int]int{}, 0
-	f := ferry.PerKey(ferry.Config{MaxBatch: 3}, func(input int) int { return input % 3 }, func(_ context.Context, key int, inputs []int) ([]int, error) {
+	f := ferry.PerKey(ferry.Config{MaxBatch: 3, Values: ferry.NoValues}, func(input int) int { return input % 3 }, func(_ context.Context, key int, inputs []int) ([]int, error) {
 		mu.Lock()
 		out[key]++
 		calls++
@@ -115,7 +115,7 @@ func TestPerKeyOrder_UnderConcurrency(t *testing.T) {
 	const callers, each = 8, 200
 	seen := map[string][]string{}
 	var mu sync.Mutex
-	f := ferry.PerKey(ferry.Config{MaxBatch: 5, MaxQueued: 6, Overflow: ferry.Wait}, keyOf, func(_ context.Context, key string, inputs []string) ([]string, error) {
+	f := ferry.PerKey(ferry.Config{MaxBatch: 5, MaxQueued: 6, Overflow: ferry.Wait, Values: ferry.NoValues}, keyOf, func(_ context.Context, key string, inputs []string) ([]string, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		seen[key] = append(seen[key], inputs...)

@@ -26,7 +26,7 @@ func openForm(form string) (traffic.Submit, func(context.Context) error) {
 		return func(ctx context.Context, key, _ int) error { return assert.Err(f.Submit(ctx, key)) }, f.Close
 	}
 
-	f := ferry.PerKey(ferry.Config{MaxInFlight: 50}, func(key int) int { return key },
+	f := ferry.PerKey(ferry.Config{MaxInFlight: 50, Values: ferry.NoValues}, func(key int) int { return key },
 		func(ctx context.Context, _ int, keys []int) ([]int, error) { return call(ctx, keys) })
 	return func(ctx context.Context, key, _ int) error { return assert.Err(f.Submit(ctx, key)) }, f.Close
 }

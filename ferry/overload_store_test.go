@@ -9,6 +9,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/internal/testenv/traffic"
 	"github.com/goferry/goferry/schedule"
 )
@@ -125,7 +126,7 @@ func (s scarcity) open(cfg ferry.Config) (submit traffic.Submit, closeLanes func
 	call := func(ctx context.Context, key int, inputs []crate) ([]int, error) {
 		return scarceWrite.Provide(scarceBatch{store, len(inputs)}).Call(ctx, key, inputs)
 	}
-	lanes := ferry.PerKey(cfg, func(input crate) int { return input.key }, call)
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(cfg), func(input crate) int { return input.key }, call)
 
 	submit = func(ctx context.Context, key, id int) error {
 		_, err := lanes.Submit(ctx, crate{key: key, n: id})

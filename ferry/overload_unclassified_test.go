@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 )
 
 // brittle is an error that cannot be examined.
@@ -23,7 +24,7 @@ func (brittle) Unwrap() error { panic("a bug in Unwrap") }
 func logOfBatches(t *testing.T, attempts func(context.Context)) string {
 	var log logged
 	config := ferry.Config{Observer: ferry.LogObserver(log.logger())}
-	lanes := ferry.PerKey(config, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(config), keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
 		attempts(ctx)
 		return inputs, nil
 	})

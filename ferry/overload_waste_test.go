@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/internal/testenv/traffic"
 	"github.com/goferry/goferry/schedule"
 )
@@ -38,7 +39,7 @@ func TestWasteIsReported_ThrottledAttemptsAreCounted(t *testing.T) {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			var ended ferry.Batch
 			observer := ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, _ error) { ended = b }}
-			lanes := ferry.PerKey(ferry.Config{Observer: observer}, keyOf, func(ctx context.Context, _ string, _ []string) ([]string, error) {
+			lanes := ferry.PerKey(ferry.Config{Observer: observer, Values: ferry.NoValues}, keyOf, func(ctx context.Context, _ string, _ []string) ([]string, error) {
 				return schedule.Retry(ctx, schedule.Recurs(2), func(context.Context) ([]string, error) { return nil, tt.err })
 			})
 
@@ -129,7 +130,7 @@ func TestWasteIsReported_AStoreThatHasHungGetsNoAdvice(t *testing.T) {
 		var log logged
 		back := time.Now().Add(24 * time.Second)
 		cfg := ferry.Config{MaxInFlight: 256, Observer: ferry.LogObserver(log.logger())}
-		lanes := ferry.PerKey(cfg, func(id int) int { return id }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+		lanes := ferry.PerKey(lanedefaults.ForAnyStore(cfg), func(id int) int { return id }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			time.Sleep(time.Until(back))
 			return inputs, nil
 		})

@@ -100,7 +100,7 @@ func TestPoisonAcrossKeys_APipelineFailsOnlyForThePoisonKey(t *testing.T) {
 			}
 			cfg := ferry.Config{MaxInFlight: 2, MaxBatch: 100, Linger: ms, Values: ferry.NoValues}
 			env := sharedRequests{ferry.Lookup(cfg, getMany), ferry.Keyless(cfg, picky.putOrDivide)}
-			lanes := ferry.PerKey(ferry.Config{MaxInFlight: 256}, same, write.Provide(env).Call)
+			lanes := ferry.PerKey(ferry.Config{MaxInFlight: 256, Values: ferry.NoValues}, same, write.Provide(env).Call)
 
 			_, errs := lanes.SubmitAll(t.Context(), upTo(100))
 

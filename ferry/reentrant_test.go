@@ -16,7 +16,7 @@ func TestNoSelfDeadlock_FlushAndCloseFromInsideACall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var f *ferry.Ferry[string, string, string]
-		f = ferry.PerKey(ferry.Config{}, func(input string) string { return input },
+		f = ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(input string) string { return input },
 			func(ctx context.Context, key string, inputs []string) ([]string, error) {
 				for name, err := range map[string]error{
 					"Flush": f.Flush(ctx), "FlushKey": f.FlushKey(ctx, key), "Close": f.Close(ctx),
@@ -52,7 +52,7 @@ func TestNoSelfDeadlock_AnObserverIsInsideTheCall(t *testing.T) {
 			}
 		}
 		var late context.Context
-		f = ferry.PerKey(ferry.Config{Observer: ferry.Observer{BatchEnded: ended}}, func(input string) string { return input },
+		f = ferry.PerKey(ferry.Config{Observer: ferry.Observer{BatchEnded: ended}, Values: ferry.NoValues}, func(input string) string { return input },
 			func(ctx context.Context, _ string, inputs []string) ([]string, error) {
 				late = ctx
 				return inputs, nil
@@ -74,11 +74,11 @@ func TestNoSelfDeadlock_ACycleThroughAnotherFerry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var one, two *ferry.Ferry[string, string, string]
 		keyOf := func(string) string { return "k" }
-		one = ferry.PerKey(ferry.Config{}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
+		one = ferry.PerKey(ferry.Config{Values: ferry.NoValues}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
 			_, err := two.Submit(ctx, "from one")
 			return inputs, err
 		})
-		two = ferry.PerKey(ferry.Config{Linger: time.Second}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
+		two = ferry.PerKey(ferry.Config{Linger: time.Second, Values: ferry.NoValues}, keyOf, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
 			_, err := one.Submit(ctx, "back")
 			return inputs, err
 		})

@@ -40,7 +40,7 @@ func TestPoisonIsolation_ABadInputFailsAlone(t *testing.T) {
 		rapid.SyncTest(t, func(t *rapid.T) {
 			var log []int
 			calls := 0
-			f := ferry.PerKey(ferry.Config{}, func(int) int { return 1 }, func(_ context.Context, _ int, places []int) ([]int, error) {
+			f := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(int) int { return 1 }, func(_ context.Context, _ int, places []int) ([]int, error) {
 				calls++
 				time.Sleep(time.Nanosecond) // Until all inputs have come.
 				bad := slices.IndexFunc(places, func(i int) bool { return inputs[i] == "bad" })

@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 )
 
 // crate is the n-th input that a caller submits for a key. Other tests use it for any input with a key and a number,
@@ -88,7 +89,7 @@ func stress(t *testing.T, cfg ferry.Config) {
 		return ctx
 	}
 	serial := func(input crate) int { return input.caller*each + input.n } // No two inputs have the same.
-	f := ferry.PerKeyWeighed(cfg, func(input crate) int { return input.key }, func(input crate) int { return input.n % 4 }, func(_ context.Context, key int, inputs []crate) ([]int, error) {
+	f := ferry.PerKeyWeighed(lanedefaults.ForAnyStore(cfg), func(input crate) int { return input.key }, func(input crate) int { return input.n % 4 }, func(_ context.Context, key int, inputs []crate) ([]int, error) {
 		h.enter(key, inputs)
 		defer h.leave(key)
 		runtime.Gosched()
@@ -196,7 +197,7 @@ func TestStressClose(t *testing.T) {
 	t.Parallel()
 	for round := range 100 {
 		var closed atomic.Bool
-		f := ferry.PerKey(ferry.Config{MaxQueued: 3, Overflow: ferry.Wait}, func(input int) int { return input % 2 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+		f := ferry.PerKey(ferry.Config{MaxQueued: 3, Overflow: ferry.Wait, Values: ferry.NoValues}, func(input int) int { return input % 2 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 			if closed.Load() {
 				t.Errorf("round %d: a call after Close", round)
 			}
@@ -252,7 +253,7 @@ func TestPerKeyOrder_CountersThroughLanesAreLinearizable(t *testing.T) {
 	t.Parallel()
 	const callers, each, keys = 8, 40, 3
 	var sums [keys]int // Guarded by the lanes: there is one call for each key at a time.
-	f := ferry.PerKey(ferry.Config{MaxBatch: 3}, func(input addition) int { return input.key }, func(_ context.Context, key int, inputs []addition) ([]int, error) {
+	f := ferry.PerKey(ferry.Config{MaxBatch: 3, Values: ferry.NoValues}, func(input addition) int { return input.key }, func(_ context.Context, key int, inputs []addition) ([]int, error) {
 		outs := make([]int, len(inputs))
 		for i, input := range inputs {
 			outs[i] = sums[key]

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -19,7 +20,7 @@ import (
 // submits to n such keys.
 func stuckBelowZero(t *testing.T, cfg ferry.Config, n int) *ferry.Ferry[int, int, int] {
 	release := make(chan struct{})
-	f := ferry.PerKey(cfg, func(input int) int { return input }, func(_ context.Context, key int, inputs []int) ([]int, error) {
+	f := ferry.PerKey(lanedefaults.ForAnyStore(cfg), func(input int) int { return input }, func(_ context.Context, key int, inputs []int) ([]int, error) {
 		if key < 0 {
 			<-release
 		}

@@ -60,7 +60,7 @@ func TestPoisonAcrossKeys_AFoldResolvesARefusalThatDoesNotSplit(t *testing.T) {
 		same := func(key int) int { return key }
 		createOnce := func(n, _ int) (int, int, bool) { return 1, 1, n == 0 }
 		write := fold.New[error](same, sharedRequests.read, createOnce, sharedRequests.write, schedule.Recurs(3))
-		lanes := ferry.PerKey(ferry.Config{}, same, write.Provide(env).Call)
+		lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, same, write.Provide(env).Call)
 
 		_, errs := lanes.SubmitAll(t.Context(), []int{1, poison})
 

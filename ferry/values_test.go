@@ -50,7 +50,7 @@ func TestPerKeyKeepsTheFirstCallersValues(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		first, second := ofTenant(t, 7), ofTenant(t, 7)
 		noKey := func(int) struct{} { return struct{}{} }
-		f := ferry.PerKey(ferry.Config{Linger: ms}, noKey, func(ctx context.Context, _ struct{}, inputs []int) ([]int, error) {
+		f := ferry.PerKey(ferry.Config{Linger: ms, Values: ferry.NoValues}, noKey, func(ctx context.Context, _ struct{}, inputs []int) ([]int, error) {
 			assert.Equal(t, ctx.Value(tag{}), first.Value(tag{}))
 			return tenantOf(ctx, inputs)
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/internal/suites/fullsize"
 )
 
@@ -52,7 +53,7 @@ func TestTheWarehouseAtFullSize(t *testing.T) {
 
 		start := func() fullsize.Submit[int] {
 			config := ferry.Config{Observer: run.Observer()}
-			lanes := ferry.PerKey(config, func(o Order) string { return o.Article }, remoteStock(run, &mu).Provide(warehouse).Call)
+			lanes := ferry.PerKey(lanedefaults.ForAnyStore(config), func(o Order) string { return o.Article }, remoteStock(run, &mu).Provide(warehouse).Call)
 			run.CloseAtEnd(lanes.Close)
 
 			return func(ctx context.Context, in fullsize.Input) (int, error) {

@@ -16,7 +16,7 @@ func TestLanesByHandRefuseOnlyTheEmptyID(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		write := shopOf(changeThenCheck, outbox.Config{})
 		table := outbox.InMemory[slip]()
-		lanes := ferry.PerKey(ferry.Config{Linger: time.Millisecond}, func(order) string { return "k" }, write.Provide(table).Call)
+		lanes := ferry.PerKey(ferry.Config{Linger: time.Millisecond, Values: ferry.NoValues}, func(order) string { return "k" }, write.Provide(table).Call)
 		defer lanes.Close(t.Context())
 
 		outcomes, errs := lanes.SubmitAll(t.Context(), []order{bolts("a", 1), bolts("", 5), bolts("", -50), bolts("", 7), bolts("b", 1)})

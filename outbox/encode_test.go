@@ -49,7 +49,7 @@ func TestOversizedRowsAreEncodedFewTimes(t *testing.T) {
 		for _, config := range []outbox.Config{{}, {Window: 10}} {
 			config.MaxBytes = maxBytes
 			store := outbox.OnEngine[memo](&hintedEngine{through: noFault})
-			lanes := ferry.PerKey(ferry.Config{}, func(memo) string { return "k" }, memos(config).Provide(store).Call)
+			lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(memo) string { return "k" }, memos(config).Provide(store).Call)
 
 			batch := make([]memo, 256)
 			for i := range batch {

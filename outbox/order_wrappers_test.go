@@ -9,6 +9,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
@@ -17,7 +18,7 @@ import (
 func (l ledger) wrapped(wrap func([]Payment) []Payment) *ferry.Ferry[string, Payment, Outcome] {
 	write := l.write.Provide(l.table)
 
-	lanes := ferry.PerKey(lingering.Lanes, keyK, func(ctx context.Context, key string, batch []Payment) ([]Outcome, error) {
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(lingering.Lanes), keyK, func(ctx context.Context, key string, batch []Payment) ([]Outcome, error) {
 		original := slices.Clone(batch)
 		batch = wrap(batch)
 		outcomes, err := write.Call(ctx, key, batch)
@@ -113,7 +114,7 @@ func TestInputsThatAWrapperHasMadeAreNotReordered(t *testing.T) {
 		l := newLedger(t, table, outbox.Config{})
 		write := l.losingOneReply(func() {}).write.Provide(table)
 
-		lanes := ferry.PerKey(lingering.Lanes, keyK, func(ctx context.Context, key string, _ []Payment) ([]Outcome, error) {
+		lanes := ferry.PerKey(lanedefaults.ForAnyStore(lingering.Lanes), keyK, func(ctx context.Context, key string, _ []Payment) ([]Outcome, error) {
 			return write.Call(ctx, key, []Payment{{ID: "a", Cents: 1}, {ID: "x", Cents: -5}, {ID: "b", Cents: 9}})
 		})
 		defer lanes.Close(t.Context())
@@ -132,7 +133,7 @@ func TestABatchFunctionMayCallTwoOutboxesAtOnce(t *testing.T) {
 		audit := newLedger(t, newTable(), outbox.Config{})
 		l := newLedger(t, newTable(), outbox.Config{})
 
-		lanes := ferry.PerKey(lingering.Lanes, keyK, func(ctx context.Context, key string, batch []Payment) (outcomes []Outcome, err error) {
+		lanes := ferry.PerKey(lanedefaults.ForAnyStore(lingering.Lanes), keyK, func(ctx context.Context, key string, batch []Payment) (outcomes []Outcome, err error) {
 			table := newTable()
 			table.rowFault = func(Entry) error {
 				outcomes, err = l.write.Provide(l.table).Call(ctx, key, batch)

@@ -30,7 +30,7 @@ func load(l ledger, processes int, batch []Payment, gap time.Duration) {
 
 	lanes := make([]*ferry.Ferry[string, Payment, Outcome], processes)
 	for i := range lanes {
-		lanes[i] = ferry.PerKey(ferry.Config{}, func(Payment) string { return "k" }, l.write.Provide(l.table).Call)
+		lanes[i] = ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(Payment) string { return "k" }, l.write.Provide(l.table).Call)
 		defer lanes[i].Close(ctx)
 		sweepers.Go(func() { _ = outbox.NewSweeper(l.write, l.table).Run(ctx) })
 	}

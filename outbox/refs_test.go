@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
 	"github.com/goferry/goferry/outbox"
 )
@@ -54,7 +55,7 @@ func paymentsOf(ids string) (batch []Payment) {
 func (l ledger) submitAsOneBatch(ids string) ([]Outcome, []error) {
 	batch := paymentsOf(ids)
 	config := ferry.Config{MaxBatch: len(batch), Linger: 1 << 40}
-	lanes := ferry.PerKey(config, func(Payment) string { return "k" }, l.write.Provide(l.table).Call)
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(config), func(Payment) string { return "k" }, l.write.Provide(l.table).Call)
 	defer lanes.Close(context.Background())
 
 	return lanes.SubmitAll(l.t.Context(), batch)

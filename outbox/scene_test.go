@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -173,7 +174,7 @@ func (s scene) submit(l ledger) answers {
 	ctx := l.t.Context()
 	lanes := make([]*ferry.Ferry[string, Payment, Outcome], s.processes)
 	for i := range lanes {
-		lanes[i] = ferry.PerKey(s.lanes, func(Payment) string { return "k" }, l.write.Provide(l.table).Call)
+		lanes[i] = ferry.PerKey(lanedefaults.ForAnyStore(s.lanes), func(Payment) string { return "k" }, l.write.Provide(l.table).Call)
 		defer lanes[i].Close(ctx)
 		defer sweep(l.t, outbox.NewSweeper(l.write, l.table))()
 	}

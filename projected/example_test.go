@@ -125,7 +125,7 @@ func describe(o projected.Outcome[*StoreError, int], err error) string {
 func Example() {
 	ctx := context.Background()
 	store := &Store{records: map[string]Record{}, views: map[string][]string{}}
-	lanes := ferry.PerKey(ferry.Config{}, Entry.Key, bookEntries.Provide(store).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, Entry.Key, bookEntries.Provide(store).Call)
 	fmt.Println(describe(lanes.Submit(ctx, Entry{"e1", "acme"})))
 
 	store.down = true

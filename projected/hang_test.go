@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -39,7 +40,7 @@ func viewCall(view func(ctx context.Context, key int) error) func(context.Contex
 // lanesOf returns a ferry with StallAfter, whose inputs are spread over so many keys. It is closed with the test.
 func lanesOf(t *testing.T, cfg ferry.Config, keys int, call func(context.Context, int, []int) ([]viewOutcome, error)) *ferry.Ferry[int, int, viewOutcome] {
 	cfg.StallAfter = cmp.Or(cfg.StallAfter, 250*time.Millisecond)
-	f := ferry.PerKey(cfg, func(input int) int { return input % keys }, call)
+	f := ferry.PerKey(lanedefaults.ForAnyStore(cfg), func(input int) int { return input % keys }, call)
 	closeAtEnd(t, f)
 	return f
 }
@@ -195,7 +196,7 @@ func TestHangingViews_WrappedCalls(t *testing.T) {
 	for holding, want := range map[bool]error{false: nil, true: context.DeadlineExceeded} {
 		synctest.Test(t, func(t *testing.T) {
 			call := viewCall(hanging(t, true))
-			f := ferry.PerKey(ferry.Config{StallAfter: 250 * time.Millisecond}, ident, func(ctx context.Context, _ string, _ []string) ([]outcome, error) {
+			f := ferry.PerKey(ferry.Config{StallAfter: 250 * time.Millisecond, Values: ferry.NoValues}, ident, func(ctx context.Context, _ string, _ []string) ([]outcome, error) {
 				if holding {
 					ctx = schedule.Holding(ctx)
 				}
@@ -239,7 +240,7 @@ func TestAwaitedProjections_AFailureWithoutCallersIsReported(t *testing.T) {
 func TestHangingViews_ByDefaultEveryBatchWaitsForItsView(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var views atomic.Int64
-		f := ferry.PerKey(ferry.Config{}, func(int) int { return 0 }, viewCall(func(ctx context.Context, _ int) error {
+		f := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(int) int { return 0 }, viewCall(func(ctx context.Context, _ int) error {
 			defer views.Add(1)
 			return schedule.Sleep(ctx, 10*time.Second)
 		}))

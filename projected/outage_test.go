@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -65,7 +66,7 @@ func served(t *testing.T, s *slow, cfg ferry.Config, healthy, failing int) (n, o
 		record.pending, (*slow).Project)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 	defer cancel()
-	lanes := ferry.PerKey(cfg, ident, write.Provide(s).Call)
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(cfg), ident, write.Provide(s).Call)
 	var all sync.WaitGroup
 	var well, badly atomic.Int64
 	for i := range healthy + failing {
@@ -147,7 +148,7 @@ func TestCommitDecides_AProjectionThatDoesNotReturn(t *testing.T) {
 				hang("more") // What the projection told does not hold for what comes after it.
 				return append(outs, outcome{}), err
 			}
-			f := ferry.PerKey(ferry.Config{Linger: time.Second, BatchTimeout: 10 * time.Second}, func(string) string { return "k" }, sorted)
+			f := ferry.PerKey(ferry.Config{Linger: time.Second, BatchTimeout: 10 * time.Second, Values: ferry.NoValues}, func(string) string { return "k" }, sorted)
 			began := time.Now()
 			outs, errs := f.SubmitAll(t.Context(), []string{"a", "b", "kept"})
 			if took := time.Since(began); took != 12*time.Second {

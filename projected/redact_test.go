@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -140,7 +141,7 @@ func TestTheLogOfALateProjectionQuotesNoValues(t *testing.T) {
 
 		var log bytes.Buffer
 		config := ferry.Config{StallAfter: time.Second, Observer: ferry.LogObserver(slog.New(slog.NewTextHandler(&log, nil)))}
-		lanes := ferry.PerKey(config, func(posting) string { return "k" }, stockOn(slow).Provide(newShelf(t)).Call)
+		lanes := ferry.PerKey(lanedefaults.ForAnyStore(config), func(posting) string { return "k" }, stockOn(slow).Provide(newShelf(t)).Call)
 
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()

@@ -76,7 +76,7 @@ func TestADetachedProjectionKeepsCopiesOfItsKeyAndIDs(t *testing.T) {
 
 		var request reused.Request
 		key := request.String("ann") // The pipeline does not get the lane's copy.
-		lanes := ferry.PerKey(ferry.Config{StallAfter: time.Second}, func(string) string { return "lane" },
+		lanes := ferry.PerKey(ferry.Config{StallAfter: time.Second, Values: ferry.NoValues}, func(string) string { return "lane" },
 			func(ctx context.Context, _ string, inputs []string) ([]outcome, error) {
 				return pipeline.Call(ctx, key, inputs)
 			})

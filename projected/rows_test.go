@@ -102,7 +102,7 @@ func TestMixedOutcomesThroughTheLanes(t *testing.T) {
 	t.Parallel()
 	s := newStore()
 	s.on = script(refused, "put b 1")
-	lanes := ferry.PerKey(ferry.Config{}, func(string) string { return "k" }, perRow(0).Provide(s).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(string) string { return "k" }, perRow(0).Provide(s).Call)
 	outs, errs := lanes.SubmitAll(t.Context(), []string{"a", "b", "c", "bad"})
 	assert.Must(t, errors.Join(errs...))
 	statuses := map[string]projected.Status{}

@@ -51,7 +51,7 @@ func longestRecordBehind(t *testing.T, gate *quotatest.Gate) (longest int) {
 	commit := fold.New[error](ident, idStore.Read, step, idStore.Commit, schedule.Recurs(3))
 	project := projected.Rows(backends.RowsOf(rows), idStore.Missing, put, idStore.Clear)
 	write := projected.New(commit, page.Pending, project).Provide(memory.NewRows[string](rows, ident))
-	lanes := ferry.PerKey(ferry.Config{}, func(string) string { return "k" }, write.Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(string) string { return "k" }, write.Call)
 
 	quotatest.Arrive(1000, 100, func(id int) { assert.NoError(t, assert.Err(lanes.Submit(t.Context(), strconv.Itoa(id)))) })
 	assert.Must(t, lanes.Close(t.Context()))

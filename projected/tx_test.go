@@ -118,7 +118,7 @@ func TestInTxLetsTheCommitProceed(t *testing.T) {
 		s := newShelf(t)
 		s.rowTakes = time.Hour
 		call := summing(5, strictByDefault).Provide(s).Call
-		f := ferry.PerKey(ferry.Config{StallAfter: 250 * time.Millisecond}, func(posting) string { return "k" }, call)
+		f := ferry.PerKey(ferry.Config{StallAfter: 250 * time.Millisecond, Values: ferry.NoValues}, func(posting) string { return "k" }, call)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		if got, err := f.Submit(ctx, posting{"a", 1}); err != nil || got.Status != projected.Committed {

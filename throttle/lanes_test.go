@@ -11,13 +11,14 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/schedule"
 	"github.com/goferry/goferry/throttle"
 )
 
 // lanesOf returns a ferry whose inputs are their own keys.
 func lanesOf(config ferry.Config, call func(ctx context.Context, key int) error) *ferry.Ferry[int, int, int] {
-	return ferry.PerKey(config, func(key int) int { return key }, func(ctx context.Context, key int, inputs []int) ([]int, error) {
+	return ferry.PerKey(lanedefaults.ForAnyStore(config), func(key int) int { return key }, func(ctx context.Context, key int, inputs []int) ([]int, error) {
 		return inputs, call(ctx, key)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -194,7 +195,7 @@ func openLogs(t *testing.T, store *logs, config ferry.Config) submit {
 	replay := func(at backends.At[string, int]) int { return at.Entry }
 	write := projected.OnLogs(input.ID, step, replay, schedule.Spaced(10*ms).And(schedule.Recurs(3)), view)
 
-	lanes := ferry.PerKey(config, input.Key, write.Provide(store).Call)
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(config), input.Key, write.Provide(store).Call)
 	var sweeper sync.WaitGroup
 	sweeper.Go(func() { projected.NewSweeper(write, store, view.PendingKeys).Run(t.Context()) })
 	t.Cleanup(func() {

@@ -82,7 +82,7 @@ func startOutboxLoad(t *testing.T, c *mongotest.Cluster) *outboxLoad {
 
 		for key := range keys {
 			p := &payer{client: name, key: fmt.Sprint(key)}
-			p.lane = ferry.PerKey(ferry.Config{}, func(outboxtest.Payment) string { return p.key }, write.Provide(store).Call)
+			p.lane = ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(outboxtest.Payment) string { return p.key }, write.Provide(store).Call)
 			l.payers = append(l.payers, p)
 			paying.Go(func() { p.run(ctx, t) })
 		}

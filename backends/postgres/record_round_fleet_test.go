@@ -48,7 +48,7 @@ func newReplica(t *testing.T, db *postgres.DB, stepTime time.Duration) *replica 
 }
 
 func newReplicaOn(t *testing.T, db *postgres.DB, store *receiptStore, config outbox.Config, stepTime time.Duration) *replica {
-	lanes := ferry.PerKey(ferry.Config{}, keyOfPayment, slowPayments(config, stepTime).Provide(store).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, keyOfPayment, slowPayments(config, stepTime).Provide(store).Call)
 	t.Cleanup(func() { assert.NoError(t, lanes.Close(context.Background())) })
 	return &replica{db, store, lanes}
 }

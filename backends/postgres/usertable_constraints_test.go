@@ -76,7 +76,7 @@ func keyOfMovement(m movement) string { return m.ID[:1] }
 
 // lanesByID returns a ferry in which the first byte of an ID is its key.
 func (s stockTable) lanesByID() *ferry.Ferry[string, movement, outbox.Outcome[movement]] {
-	lanes := ferry.PerKey(ferry.Config{}, keyOfMovement, s.call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, keyOfMovement, s.call)
 	s.t.Cleanup(func() { assert.NoError(s.t, lanes.Close(context.Background())) })
 	return lanes
 }

@@ -170,7 +170,7 @@ func TestInputsWaitForALockedRowOnlyOnce(t *testing.T) {
 	t.Parallel()
 	s := newLockedStock(t, server, lockedInvoice)
 	write := movementsWith(outbox.Config{}).Provide(s.store)
-	lanes := ferry.PerKey(ferry.Config{Linger: time.Hour, MaxBatch: 8}, func(movement) string { return "k" }, write.Call)
+	lanes := ferry.PerKey(ferry.Config{Linger: time.Hour, MaxBatch: 8, Values: ferry.NoValues}, func(movement) string { return "k" }, write.Call)
 	defer lanes.Close(t.Context())
 
 	var batch []movement
@@ -286,7 +286,7 @@ func TestAPartWaitsInFullWhereItsBatchHasNot(t *testing.T) {
 				waitsOfParts += next.stock.waits() - before
 				return nil, err
 			}
-			lanes := ferry.PerKey(ferry.Config{Linger: time.Hour, MaxBatch: 2}, func(movement) string { return "k" }, call)
+			lanes := ferry.PerKey(ferry.Config{Linger: time.Hour, MaxBatch: 2, Values: ferry.NoValues}, func(movement) string { return "k" }, call)
 			defer lanes.Close(t.Context())
 
 			lanes.SubmitAll(t.Context(), []movement{blockedMovement("a"), blockedMovement("b")})

@@ -189,7 +189,7 @@ func TestATableJudgesItsRows_LanesByHandNeedNoOption(t *testing.T) {
 	bad := movementOf("b")
 	bad.Warehouse = 9
 
-	lanes := ferry.PerKey(ferry.Config{}, alwaysK, movementsWith(outbox.Config{}).Provide(s.store).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, alwaysK, movementsWith(outbox.Config{}).Provide(s.store).Call)
 	outcomes, errs := lanes.SubmitAll(t.Context(), []movement{movementOf("a"), bad, movementOf("c"), movementOf("a")})
 	assert.NoError(t, lanes.Close(t.Context()))
 

@@ -76,6 +76,9 @@ func (q *Queue) newLanes() *ferry.Ferry[string, Transaction, submitted] {
 	config.MaxWeight = cmp.Or(config.MaxWeight, maxRequest-overhead)
 	config.BatchTimeout = cmp.Or(config.BatchTimeout, patience+applying)
 	config.MaxInFlight = 1
+	if config.Values == nil {
+		config.Values = ferry.NoValues
+	}
 
 	closing, cancel := context.WithCancel(context.Background())
 	q.endPauses = cancel

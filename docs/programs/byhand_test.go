@@ -28,6 +28,7 @@ func Example_outboxByHand() {
 	write := outbox.New(Deposit.Ident, credit, outbox.Config{CacheBytes: 16 << 20})
 
 	config := ferry.Config{Observer: ferry.LogObserver(slog.Default()), Values: ferry.NoValues}
+	config.Values = ferry.NoValues
 	lanes := ferry.PerKey(config, account, write.Provide(table).Call)
 
 	sweeper := outbox.NewSweeper(write, table)

@@ -20,7 +20,7 @@ func TestRecordsAtFullSize(t *testing.T) {
 		store := memory.New[string](func(a Account) int { return a.Cents })
 
 		start := func() fullsize.Submit[int] {
-			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, accountOf, fullsize.Remote(run, write).Provide(store).Call)
+			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer(), Values: ferry.NoValues}, accountOf, fullsize.Remote(run, write).Provide(store).Call)
 			run.CloseAtEnd(lanes.Close)
 
 			return func(ctx context.Context, in fullsize.Input) (int, error) {
@@ -45,7 +45,7 @@ func TestWithoutAViewAtFullSize(t *testing.T) {
 
 		start := func() fullsize.Submit[int] {
 			remote := fullsize.RemoteFold(run, commitWithoutView)
-			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, accountOf, remote.Provide(store).Call)
+			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer(), Values: ferry.NoValues}, accountOf, remote.Provide(store).Call)
 			run.CloseAtEnd(lanes.Close)
 
 			return func(ctx context.Context, in fullsize.Input) (int, error) { return lanes.Submit(ctx, depositOf(in)) }
@@ -68,7 +68,7 @@ func TestAWindowAtFullSize(t *testing.T) {
 		run := fullsize.OneProcess(t)
 		start := func() fullsize.Submit[int] {
 			article := func(Visit) string { return fullsize.Key }
-			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, article, fullsize.Remote(run, visits).Provide(store).Call)
+			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer(), Values: ferry.NoValues}, article, fullsize.Remote(run, visits).Provide(store).Call)
 			run.CloseAtEnd(lanes.Close)
 
 			return func(ctx context.Context, in fullsize.Input) (int, error) {

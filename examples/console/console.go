@@ -72,6 +72,7 @@ func newConsole(disk *demo.LogDisk, begin controls, log ferry.Observer) *console
 	rough := store{faults.Logs(c.logs, disk.Logs), faults.Rows(c.views, disk.Views)}
 	cfg := bounds
 	cfg.Observer = ferry.Observers(c.meter.observer(), c.hottest.Observer(), log)
+	cfg.Values = ferry.NoValues
 	c.lanes = ferry.PerKey(cfg, ledger.Entry.Key, write.Provide(rough).Call)
 	c.load = newLoad(c.lanes.Submit, c.meter)
 	c.sweeper = projected.NewSweeper(write, rough, statement.PendingKeys)

@@ -26,7 +26,7 @@ import (
 type lanes = *ferry.Ferry[string, posting, outbox.Outcome[line]]
 
 func newLanes(t *testing.T, write outbox.Pipeline[account, posting, line], ledger *table) lanes {
-	l := ferry.PerKey(ferry.Config{}, posting.key, write.Provide(ledger).Call)
+	l := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, posting.key, write.Provide(ledger).Call)
 	t.Cleanup(func() { must(t, l.Close(context.Background())) })
 	return l
 }

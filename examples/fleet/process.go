@@ -35,7 +35,7 @@ func process(ctx context.Context, name string, endpoints []string, stdin io.Read
 		return err
 	}
 	serving, stop := context.WithCancel(ctx)
-	lanes := ferry.PerKey(ferry.Config{}, entry.account, write.Provide(s).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, entry.account, write.Provide(s).Call)
 	p := &printer{to: bufio.NewWriter(out)}
 	var all sync.WaitGroup
 	for c := range clients {

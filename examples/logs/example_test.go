@@ -86,7 +86,7 @@ func Example() {
 	defer sweeping.Wait()
 	defer stop()
 
-	lanes := ferry.PerKey(ferry.Config{}, Posting.key, write.Provide(s).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, Posting.key, write.Provide(s).Call)
 	defer lanes.Close(ctx)
 
 	for _, p := range []Posting{{"a", "ann", 500}, {"b", "ann", -200}, {"a", "ann", 500}} {

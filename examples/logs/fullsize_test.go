@@ -13,7 +13,7 @@ import (
 
 // This is the pipeline of example_test.go, which is the one to copy.
 func TestAtFullSize(t *testing.T) {
-	fullsize.WantSource(t, "example_test.go", "ferry.PerKey(ferry.Config{}, ")
+	fullsize.WantSource(t, "example_test.go", "ferry.PerKey(ferry.Config{Values: ferry.NoValues}, ")
 
 	fullsize.AloneAndShared(t, func(t *testing.T, run *fullsize.Run) {
 		s := &store{LogStore: memory.NewLog[string, int, string, int](), rows: map[rowKey]int{}, statements: map[string]statement{}}
@@ -22,7 +22,7 @@ func TestAtFullSize(t *testing.T) {
 		start := func() fullsize.Submit[int64] {
 			remote := fullsize.Remote(run, write)
 			run.Go(projected.NewSweeper(remote, s, views.PendingKeys).Run)
-			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, Posting.key, remote.Provide(s).Call)
+			lanes := ferry.PerKey(ferry.Config{Observer: run.Observer(), Values: ferry.NoValues}, Posting.key, remote.Provide(s).Call)
 			run.CloseAtEnd(lanes.Close)
 
 			return func(ctx context.Context, in fullsize.Input) (int64, error) {

@@ -59,7 +59,7 @@ func visitAll(ctx context.Context, s *store, pages int, guest string) error {
 	// Reads collect only while all slots of the lookup are busy. So it has few, and the lanes have many.
 	reads := ferry.Lookup(ferry.Config{MaxInFlight: 4, MaxBatch: 100, Values: ferry.NoValues}, s.getMany)
 	defer reads.Close(ctx)
-	lanes := ferry.PerKey(ferry.Config{MaxInFlight: 256}, func(v visit) int { return v.page }, commit.Provide(client{s, reads}).Call)
+	lanes := ferry.PerKey(ferry.Config{MaxInFlight: 256, Values: ferry.NoValues}, func(v visit) int { return v.page }, commit.Provide(client{s, reads}).Call)
 	defer lanes.Close(ctx)
 
 	visits := make([]visit, pages)

@@ -50,6 +50,7 @@ type library struct {
 
 func open(b bucket, cfg ferry.Config) *library {
 	s := &store{bucket: b}
+	cfg.Values = ferry.NoValues
 	lanes := ferry.PerKey(cfg, func(b booking) string { return b.show }, write.Provide(s).Call)
 
 	sweeper := projected.NewSweeper(write, s, (*store).pendingKeys)

@@ -10,12 +10,13 @@ import (
 )
 
 func TestAtFullSize(t *testing.T) {
-	fullsize.WantSource(t, "main.go", "ferry.PerKey(ferry.Config{}, ")
+	fullsize.WantSource(t, "main.go", "ferry.PerKey(ferry.Config{Values: ferry.NoValues}, ")
 
 	fullsize.AloneAndShared(t, func(t *testing.T, run *fullsize.Run) {
 		s := newStore(t)
 		start := func() fullsize.Submit[int] {
 			config := ferry.Config{Observer: run.Observer()}
+			config.Values = ferry.NoValues
 			lanes := ferry.PerKey(config, func(b booking) string { return b.show }, fullsize.Remote(run, write).Provide(s).Call)
 			run.CloseAtEnd(lanes.Close)
 

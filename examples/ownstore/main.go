@@ -77,7 +77,7 @@ var (
 func main() {
 	ctx := context.Background()
 	s := &store{records: map[string]record{}, view: map[string][]string{}}
-	lanes := ferry.PerKey(ferry.Config{}, func(b booking) string { return b.show }, write.Provide(s).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(b booking) string { return b.show }, write.Provide(s).Call)
 	defer lanes.Close(ctx)
 
 	for _, guest := range []string{"ann", "bob", "ann"} {

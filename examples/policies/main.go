@@ -90,7 +90,7 @@ func endure(p policy) (f figures) {
 		store = guarded{store, p}
 	}
 	write := fold.New[*backends.Error](Entry.ident, Store.Read, backends.Step(add), Store.Commit, retry)
-	lanes := ferry.PerKey(ferry.Config{}, Entry.account, write.Provide(store).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, Entry.account, write.Provide(store).Call)
 
 	var clients sync.WaitGroup
 	var mu sync.Mutex // Guards f.late.

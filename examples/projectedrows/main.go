@@ -185,7 +185,7 @@ func Start(write Pipeline, store Store, hooks Hooks) *Ledger {
 
 	ctx, stop := context.WithCancel(context.Background())
 	l := &Ledger{
-		lanes:       ferry.PerKey(ferry.Config{Observer: hooks.Lanes}, Entry.key, write.Provide(store).Call),
+		lanes:       ferry.PerKey(ferry.Config{Observer: hooks.Lanes, Values: ferry.NoValues}, Entry.key, write.Provide(store).Call),
 		stopSweeper: stop,
 	}
 	l.sweeping.Go(func() { _ = sweeper.Run(ctx) }) // It returns only when ctx ends.

@@ -73,6 +73,7 @@ func TestALimitedStoreSurvivesASpike(t *testing.T) {
 		remote := &metered{store: memory.New[int](func(n int) int { return n }), allowance: rate.NewLimiter(requestsPerSecond, 10)}
 		retry := schedule.Exponential(5 * time.Millisecond).Capped(200 * time.Millisecond).And(schedule.Recurs(20))
 		write := fold.New[*backends.Error](func(in input) int { return in.number }, quota.Limited.Read, backends.Step(set), quota.Limited.Commit, retry)
+		limits.Values = ferry.NoValues
 		lanes := ferry.PerKey(limits, func(in input) int { return in.key }, write.Provide(quota.Limit(remote, requestsPerSecond)).Call)
 
 		load := traffic.Load{

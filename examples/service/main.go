@@ -76,7 +76,7 @@ func run(ctx context.Context) (err error) {
 	telemetry := otelferry.Config{Meters: metric.NewMeterProvider(metric.WithReader(reader))}
 	observer, observerErr := otelferry.Observer(telemetry)
 	accounts := write.Provide(store)
-	lanes := ferry.PerKey(ferry.Config{Observer: observer}, Posting.account, accounts.Call)
+	lanes := ferry.PerKey(ferry.Config{Observer: observer, Values: ferry.NoValues}, Posting.account, accounts.Call)
 	sweeper := projected.NewSweeper(write, store, statement.PendingKeys)
 	sweeper.LogTo(slog.Default())
 	sweeper.Every = schedule.Spaced(time.Second).Jittered()

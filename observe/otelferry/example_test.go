@@ -32,7 +32,7 @@ func Example_prometheus() {
 	if err != nil {
 		panic(err)
 	}
-	lanes := ferry.PerKey(ferry.Config{Observer: observer}, func(word string) byte { return word[0] },
+	lanes := ferry.PerKey(ferry.Config{Observer: observer, Values: ferry.NoValues}, func(word string) byte { return word[0] },
 		func(_ context.Context, _ byte, words []string) ([]string, error) { return words, nil })
 	if _, err := otelferry.Gauges(cfg, lanes.Stats); err != nil {
 		panic(err)

@@ -5,7 +5,7 @@
 //
 //	cfg := otelferry.Config{Attributes: []attribute.KeyValue{attribute.String("goferry.name", "orders")}}
 //	observer, err := otelferry.Observer(cfg)
-//	lanes := ferry.PerKey(ferry.Config{Observer: observer}, Order.Key, call)
+//	lanes := ferry.PerKey(ferry.Config{Observer: observer, Values: ferry.NoValues}, Order.Key, call)
 //	gauges, err := otelferry.Gauges(cfg, lanes.Stats)
 //
 // [Outbox] sets up all of these for an outbox, and [Instrument] for a service. For Prometheus, give the

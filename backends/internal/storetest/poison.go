@@ -81,7 +81,7 @@ func Poison(t *testing.T, store backends.ViewStore[string, Account], large int) 
 	t.Helper()
 	const good, each = 16, 8
 	ctx := t.Context()
-	lanes := ferry.PerKey(ferry.Config{}, func(Posting) string { return "k" }, postings.Provide(store).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(Posting) string { return "k" }, postings.Provide(store).Call)
 	poisons := []Posting{
 		{ID: "caf\xe9"}, {ID: "a\xff"}, {ID: "a\xfe"}, // As JSON writes them, the last two would be equal.
 		{ID: "NaN", Amount: math.NaN()}, {ID: "infinite", Amount: math.Inf(1)},

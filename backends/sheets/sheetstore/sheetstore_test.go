@@ -61,7 +61,7 @@ func TestKeysShareRequests(t *testing.T) {
 // write320 lets 64 callers each write five entries to a key of their own.
 func write320(t *testing.T, store storetest.Subject) {
 	key := func(e storetest.Entry) string { return fmt.Sprint(e.N) }
-	lanes := ferry.PerKey(ferry.Config{}, key, storetest.Pipeline(store, schedule.Stop()).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, key, storetest.Pipeline(store, schedule.Stop()).Call)
 	together(64, func(caller int) {
 		time.Sleep(time.Duration(caller) * 10 * time.Millisecond)
 		for n := range 5 {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 )
 
 // ferried is goferry as in a service: with its default bounds and with an observer.
@@ -25,7 +26,7 @@ func newFerry(call Call, inFlight int) Carrier {
 			f.batches.Add(1)
 		}},
 	}
-	f.Ferry = ferry.PerKey(cfg, func(e Entry) string { return e.Key }, call)
+	f.Ferry = ferry.PerKey(lanedefaults.ForAnyStore(cfg), func(e Entry) string { return e.Key }, call)
 	return f
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -89,7 +90,7 @@ func (w plainWrite) perRequest(c *client, _ ferry.Config) process {
 }
 
 func (w plainWrite) batched(c *client, config ferry.Config) process {
-	lanes := ferry.PerKey(config, keyOf, func(ctx context.Context, key string, inputs []input) ([]bool, error) {
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(config), keyOf, func(ctx context.Context, key string, inputs []input) ([]bool, error) {
 		return w.call(c, ctx, key, inputs)
 	})
 	return process{lanes.Submit, func() error { return lanes.Close(context.Background()) }}
@@ -97,7 +98,7 @@ func (w plainWrite) batched(c *client, config ferry.Config) process {
 
 func startFold(c *client, config ferry.Config) process {
 	write := fold.New[error](idOf, (*client).read, record.withRecent, (*client).commit, recommended)
-	lanes := ferry.PerKey(config, keyOf, write.Provide(c).Call)
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(config), keyOf, write.Provide(c).Call)
 
 	return process{
 		submit: func(ctx context.Context, in input) (bool, error) {
@@ -113,7 +114,7 @@ func startRows(c *client, config ferry.Config) process {
 	view := projected.Rows(record.entries, (*client).missing, (*client).Insert, (*client).clear)
 	write := projected.New(commit, record.pending, view)
 
-	lanes := ferry.PerKey(config, keyOf, write.Provide(c).Call)
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(config), keyOf, write.Provide(c).Call)
 	return withSweeper(lanes, projected.NewSweeper(write, c, (*client).PendingKeys))
 }
 

@@ -133,7 +133,7 @@ func (d database) openImport(config string, waiting *atomic.Bool) importer.Lanes
 		return converted, err
 	}
 
-	lanes := ferry.PerKey(ferry.Config{}, func(line importer.Line) string { return line.Account }, withoutRows)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(line importer.Line) string { return line.Account }, withoutRows)
 	d.t.Cleanup(func() { assert.NoError(d.t, errors.Join(lanes.Close(context.Background()), db.Close())) })
 	return lanes
 }

@@ -57,7 +57,7 @@ func TestChunksAroundTheLimitsOfTheQueue(t *testing.T) {
 					booked = append(booked, lines...)
 					return make([]outbox.Outcome[Entry], len(lines)), nil
 				}
-				lanes := ferry.PerKey(ferry.Config{MaxBatch: 3, MaxQueuedPerKey: 8, Overflow: overflow}, accountOf, flaky)
+				lanes := ferry.PerKey(ferry.Config{MaxBatch: 3, MaxQueuedPerKey: 8, Overflow: overflow, Values: ferry.NoValues}, accountOf, flaky)
 				defer lanes.Close(t.Context())
 
 				source := &oneChunk{}
@@ -75,7 +75,7 @@ func TestChunksAroundTheLimitsOfTheQueue(t *testing.T) {
 func TestAnUnfinishedChunkKeepsItsOffset(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		down := func(context.Context, string, []Line) ([]outbox.Outcome[Entry], error) { return nil, errors.New("down") }
-		lanes := ferry.PerKeyWeighed(ferry.Config{}, accountOf, func(line Line) int { return int(line.Cents) }, down)
+		lanes := ferry.PerKeyWeighed(ferry.Config{Values: ferry.NoValues}, accountOf, func(line Line) int { return int(line.Cents) }, down)
 		errDisk := errors.New("the disk is full")
 
 		wantStop := func(cents int64, want error) {

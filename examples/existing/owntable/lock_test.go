@@ -80,7 +80,7 @@ func TestLockEndsConflictsOnAHotKey(t *testing.T) {
 
 		write := outbox.New(func(p Posting) string { return p.ID }, post, outbox.Config{})
 		call := withLock(openLocks(t, remote), longLimit, write.Provide(outbox.Atomic(table, commit)).Call)
-		lanes = append(lanes, ferry.PerKey(ferry.Config{}, func(p Posting) string { return p.Account }, call))
+		lanes = append(lanes, ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(p Posting) string { return p.Account }, call))
 		defer lanes[instance].Close(t.Context())
 	}
 

@@ -55,6 +55,7 @@ func configOf(s *pgserver.Server) *pgxpool.Config {
 type process func(ctx context.Context, account, id string) (outbox.Outcome[Line], error)
 
 func newProcess(t *testing.T, store outbox.Table[Line], config ferry.Config) process {
+	config.Values = ferry.NoValues
 	lanes := ferry.PerKey(config, func(p Posting) string { return p.Account }, Write.Provide(store).Call)
 	t.Cleanup(func() { lanes.Close(context.Background()) })
 

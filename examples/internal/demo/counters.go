@@ -26,7 +26,7 @@ func resetCounters() {
 }
 
 // Lanes is how the examples bound their ferry, and count its batches.
-var Lanes = ferry.Config{Observer: ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, _ error) {
+var Lanes = ferry.Config{Values: ferry.NoValues, Observer: ferry.Observer{BatchEnded: func(_ context.Context, b ferry.Batch, _ error) {
 	batches.Add(1)
 	batched.Add(int64(b.Size))
 }}}

@@ -20,7 +20,7 @@ func TestCallersThatStartSlowlyFillABatch(t *testing.T) {
 			run.Read(func() {})
 			return inputs, nil
 		}
-		lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, func(int) string { return Key }, call)
+		lanes := ferry.PerKey(ferry.Config{Observer: run.Observer(), Values: ferry.NoValues}, func(int) string { return Key }, call)
 		run.CloseAtEnd(lanes.Close)
 
 		var callers sync.WaitGroup

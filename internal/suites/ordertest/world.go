@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/ferry"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 )
 
 // target is a way to use the library. prepare is called once for each search, and its result once for each history.
@@ -151,7 +152,7 @@ func (w *world) submitToLanes(ctx context.Context, process batchFunc, batch []in
 	call := func(ctx context.Context, _ string, inputs []input) ([]answer, error) {
 		return process(ctx, inputs)
 	}
-	lanes := ferry.PerKey(config, func(input) string { return "k" }, call)
+	lanes := ferry.PerKey(lanedefaults.ForAnyStore(config), func(input) string { return "k" }, call)
 	defer lanes.Close(ctx)
 
 	submit := lanes.SubmitInOrder

@@ -112,7 +112,7 @@ func rejectsID(t *testing.T, engine durable.Engine, config outbox.Config, key, i
 	t.Helper()
 	store := outbox.OnEngine[Receipt](engine)
 	write := countEntries(config)
-	lanes := ferry.PerKey(ferry.Config{}, func(Payment) string { return key }, write.Provide(store).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(Payment) string { return key }, write.Provide(store).Call)
 	defer lanes.Close(context.Background())
 
 	_, errs := lanes.SubmitAll(t.Context(), []Payment{{ID: "a"}, {ID: id}, {ID: "b"}})

@@ -55,7 +55,7 @@ func (h *refsHistory) processByHand(inTwoWrites bool) *refsProcess {
 		table = struct{ outbox.Table[Receipt] }{table}
 	}
 
-	lanes := ferry.PerKey(ferry.Config{}, h.keyOf, p.disturbed().Provide(table).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, h.keyOf, p.disturbed().Provide(table).Call)
 	h.t.Cleanup(func() { assert.NoError(h.t, lanes.Close(context.Background())) })
 	p.submitAll, p.submitInOrder = lanes.SubmitAll, lanes.SubmitInOrder
 	return p

@@ -39,7 +39,7 @@ func playNames[S any](
 	start := func() fullsize.Submit[int] {
 		remote := fullsize.Remote(run, write)
 		run.Go(projected.NewSweeper(remote, b, pendingKeys).Run)
-		lanes := ferry.PerKey(ferry.Config{Observer: run.Observer()}, func(string) string { return fullsize.Key }, remote.Provide(b).Call)
+		lanes := ferry.PerKey(ferry.Config{Observer: run.Observer(), Values: ferry.NoValues}, func(string) string { return fullsize.Key }, remote.Provide(b).Call)
 		run.CloseAtEnd(lanes.Close)
 
 		return func(ctx context.Context, in fullsize.Input) (int, error) {

@@ -57,7 +57,7 @@ func main() {
 
 	table := outbox.OnEngine[receipt](engine)
 	write := outbox.New(func(p payment) string { return p.ID }, book, config)
-	lanes := ferry.PerKey(ferry.Config{}, func(p payment) string { return fmt.Sprint(p.Call) }, write.Provide(table).Call)
+	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(p payment) string { return fmt.Sprint(p.Call) }, write.Provide(table).Call)
 
 	for key := range keys {
 		go pay(ctx, lanes, key, config.SharedKeys)

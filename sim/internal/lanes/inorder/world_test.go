@@ -12,6 +12,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/base/callctx"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 )
 
 var errStore = errors.New("the store has failed")
@@ -81,7 +82,7 @@ func newWorld(config ferry.Config, readers []*reader) *world {
 		w.waitAt(&gate{name: in.name + " arrives"})
 		return in.key
 	}
-	w.ferry = ferry.PerKeyWeighed(config, keyOf, func(in *input) int { return in.weight }, w.call)
+	w.ferry = ferry.PerKeyWeighed(lanedefaults.ForAnyStore(config), keyOf, func(in *input) int { return in.weight }, w.call)
 
 	for _, r := range readers {
 		ctx, cancel := context.WithCancel(context.Background())
