@@ -18,7 +18,7 @@ func tagged(name string) context.Context { return context.WithValue(context.Back
 
 func TestBatchDeadline_TheCallHasTheValuesOfTheFirstCallerStillWaiting(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		p := open(t, ferry.Config{MaxInFlight: 1})
+		p := open(t, ferry.Config{MaxInFlight: 1, Values: ferry.FirstCaller})
 		p.submit("z0")
 		p.submitWith(tagged("one"), "a1").cancel()
 		two := p.submitWith(tagged("two"), "a2")
@@ -54,7 +54,7 @@ func TestBatchDeadline_ValuesAreChosen(t *testing.T) {
 		values func([]context.Context) context.Context
 		want   any
 	}{
-		"first": {nil, "one"},
+		"first": {ferry.FirstCaller, "one"},
 		"none":  {ferry.NoValues, nil},
 		"all":   {both, "onetwo"},
 	} {

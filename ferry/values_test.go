@@ -46,11 +46,12 @@ func submitTogether(t *testing.T, f *writer, callers ...context.Context) []int {
 }
 
 // The tenant is in the key, and each request has its own pointer to it.
-func TestPerKeyKeepsTheFirstCallersValues(t *testing.T) {
+func TestChosenValues_PerKeyCanKeepTheFirstCallers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		first, second := ofTenant(t, 7), ofTenant(t, 7)
 		noKey := func(int) struct{} { return struct{}{} }
-		f := ferry.PerKey(ferry.Config{Linger: ms, Values: ferry.NoValues}, noKey, func(ctx context.Context, _ struct{}, inputs []int) ([]int, error) {
+		config := ferry.Config{Linger: ms, Values: ferry.FirstCaller}
+		f := ferry.PerKey(config, noKey, func(ctx context.Context, _ struct{}, inputs []int) ([]int, error) {
 			assert.Equal(t, ctx.Value(tag{}), first.Value(tag{}))
 			return tenantOf(ctx, inputs)
 		})
@@ -62,8 +63,12 @@ func TestPerKeyKeepsTheFirstCallersValues(t *testing.T) {
 
 func TestChosenValues_ThereIsNoDefault(t *testing.T) {
 	t.Parallel()
-	const step = "need Config.Values: set it to ferry.NoValues, and put what the call needs, such as a tenant, into the input"
+	const step = "add `Values: ferry.NoValues,` to the Config"
+	same := func(input int) int { return input }
+	call := func(ctx context.Context, _ int, inputs []int) ([]int, error) { return tenantOf(ctx, inputs) }
 
+	assert.Panics(t, step, func() { ferry.PerKey(ferry.Config{}, same, call) })
+	assert.Panics(t, step, func() { ferry.PerKeyWeighed(ferry.Config{}, same, same, call) })
 	assert.Panics(t, step, func() { ferry.Keyless(ferry.Config{}, tenantOf) })
 	assert.Panics(t, step, func() { ferry.Lookup(ferry.Config{}, (&pickyStore{}).getMany) })
 }

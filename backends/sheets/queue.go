@@ -57,9 +57,10 @@ type Config struct {
 	WarnOnly bool
 	// ShowInternal leaves the internal sheets visible when they are made. Default hidden.
 	ShowInternal bool
-	// Ferry bounds [Queue.Submit]. Three defaults are the queue's own: Values is [ferry.NoValues], MaxWeight is what a request
-	// holds, in bytes, and BatchTimeout is three minutes. An Observer also sees the waits for the
-	// quota, as calls with the key "(quota)".
+	// Ferry bounds [Queue.Submit]. Three defaults are the queue's own: MaxWeight is what a request
+	// holds, in bytes, BatchTimeout is three minutes, and Values is [ferry.NoValues], because one request
+	// carries the transactions of many callers. An Observer also sees the waits for the quota, as calls
+	// with the key "(quota)".
 	Ferry ferry.Config
 	_     struct{}
 }

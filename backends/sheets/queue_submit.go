@@ -8,6 +8,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/base/congestion"
+	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -72,13 +73,10 @@ var write = projected.New(
 // newLanes returns the ferry of [Queue.Submit]. All transactions share one lane, because a
 // spreadsheet has one order of commits. The only other lane is that of [Queue.pauseLane].
 func (q *Queue) newLanes() *ferry.Ferry[string, Transaction, submitted] {
-	config := q.config.Ferry
+	config := lanedefaults.ForAnyStore(q.config.Ferry)
 	config.MaxWeight = cmp.Or(config.MaxWeight, maxRequest-overhead)
 	config.BatchTimeout = cmp.Or(config.BatchTimeout, patience+applying)
 	config.MaxInFlight = 1
-	if config.Values == nil {
-		config.Values = ferry.NoValues
-	}
 
 	closing, cancel := context.WithCancel(context.Background())
 	q.endPauses = cancel
