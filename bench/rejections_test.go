@@ -45,8 +45,10 @@ func BenchmarkRejections(b *testing.B) {
 		return sold, sold[p.Item], nil
 	}
 
+	promised := outbox.Config{ChecksFirst: true}
+
 	for _, rejected := range []int{0, 1, 25, 256} {
-		b.Run(fmt.Sprintf("flat/%d rejected", rejected), func(b *testing.B) { compareWithPlainFold(b, 0, count, rejected) })
+		b.Run(fmt.Sprintf("flat/%d rejected", rejected), func(b *testing.B) { compareWithPlainFold(b, 0, count, outbox.Config{}, rejected) })
 
 		for _, entries := range []int{20, 10_000} {
 			sold := make(map[string]int, entries)
@@ -55,16 +57,17 @@ func BenchmarkRejections(b *testing.B) {
 			}
 
 			name := fmt.Sprintf("%d entries/%d rejected", entries, rejected)
-			b.Run(name, func(b *testing.B) { compareWithPlainFold(b, sold, checkFirst, rejected) })
+			b.Run(name, func(b *testing.B) { compareWithPlainFold(b, sold, checkFirst, outbox.Config{}, rejected) })
+			b.Run(name+" with ChecksFirst", func(b *testing.B) { compareWithPlainFold(b, sold, checkFirst, promised, rejected) })
 			if rejected > 0 {
-				b.Run(name+" after a change", func(b *testing.B) { compareWithPlainFold(b, sold, changeFirst, rejected) })
+				b.Run(name+" after a change", func(b *testing.B) { compareWithPlainFold(b, sold, changeFirst, outbox.Config{}, rejected) })
 			}
 		}
 	}
 }
 
-func compareWithPlainFold[S any](b *testing.B, start S, step func(S, purchase) (S, int, error), rejected int) {
-	write := outbox.New(func(p purchase) string { return p.ID }, step, outbox.Config{})
+func compareWithPlainFold[S any](b *testing.B, start S, step func(S, purchase) (S, int, error), config outbox.Config, rejected int) {
+	write := outbox.New(func(p purchase) string { return p.ID }, step, config)
 	plain := write
 	plain.Fold = fold.New[error](write.Fold.ID, write.Fold.Read, write.Fold.Step, write.Fold.Write, write.Fold.Retry).For(write.Fold.ReadFor)
 

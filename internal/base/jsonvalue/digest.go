@@ -16,6 +16,9 @@ type Digest struct {
 	Plain     uint64
 	Marshaled uint64 // It covers what marshal methods return, which may differ from call to call.
 	Partial   bool   // The value has memory that neither covers.
+
+	// SpareCapacity says that an append to one of the value's slices would write in place, and not change the digest.
+	SpareCapacity bool
 }
 
 // DigestOf returns the digest of the target of pointer.
@@ -64,6 +67,9 @@ func (d *digester) add(v reflect.Value, at uint64, isCopy bool) {
 	if kind == reflect.Pointer || kind == reflect.Map || kind == reflect.Slice {
 		d.visit(v)
 	}
+	if kind == reflect.Slice && hasSpareCapacity(v) {
+		d.SpareCapacity = true
+	}
 
 	d.Plain += at
 	switch l := layoutOf(v.Type()); {
@@ -95,7 +101,22 @@ func (d *digester) addMarshaler(v reflect.Value, mayRead bool, at uint64) {
 	}
 	if mayRead { // This comes last, because the method may flush or sort its value.
 		d.Plain += mix(at, shallow(v))
+		d.SpareCapacity = d.SpareCapacity || hasSpareCapacity(v)
 	}
+}
+
+// hasSpareCapacity reports whether v is a slice with room beyond its length, or a struct with one. It follows no reference.
+func hasSpareCapacity(v reflect.Value) bool {
+	if v.Kind() != reflect.Struct {
+		return v.Kind() == reflect.Slice && v.Cap() > v.Len()
+	}
+
+	for i := range v.NumField() {
+		if hasSpareCapacity(v.Field(i)) {
+			return true
+		}
+	}
+	return false
 }
 
 func (d *digester) addFields(v reflect.Value, l *layout, at uint64, isCopy bool) {

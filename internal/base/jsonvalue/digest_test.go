@@ -156,3 +156,26 @@ func TestOnlyAnAssignedCopyIsTheSame(t *testing.T) {
 		})
 	}
 }
+
+// tags marshals itself, and hides its slice.
+type tags struct{ names []string }
+
+func (t tags) MarshalJSON() ([]byte, error) { return json.Marshal(t.names) }
+
+func TestADigestTellsWhetherAnAppendWouldWriteInPlace(t *testing.T) {
+	t.Parallel()
+	full, roomy := []string{"a"}, make([]string, 1, 2)
+
+	for name, test := range map[string]struct {
+		value any
+		want  bool
+	}{
+		"a full slice":         {full, false},
+		"a slice with room":    {roomy, true},
+		"one in a map":         {map[string][]string{"a": full, "b": roomy}, true},
+		"a full, hidden one":   {tags{full}, false},
+		"a hidden one with it": {tags{roomy}, true},
+	} {
+		t.Run(name, func(t *testing.T) { assert.Equal(t, jsonvalue.DigestOf(&test.value).SpareCapacity, test.want) })
+	}
+}

@@ -16,6 +16,7 @@ type Slot[R any, ID comparable, S any] struct {
 
 	onProvide      OnProvide[R]
 	startsFromZero bool
+	checksFirst    bool
 }
 
 func (s *Slot[R, ID, S]) landedSlot() *Slot[R, ID, S] { return s }

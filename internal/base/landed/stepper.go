@@ -42,3 +42,13 @@ func StepperOf[I, O, R any, ID comparable, S any](write Holder[R, ID, S]) Steppe
 	stepper, _ := write.landedSlot().stepper.(Stepper[I, S, O])
 	return stepper
 }
+
+// SetChecksFirst notes whether the user has promised that rejections leave nothing for the stepper of write to undo.
+func SetChecksFirst[R any, ID comparable, S any](write Holder[R, ID, S], promised bool) {
+	write.landedSlot().checksFirst = promised
+}
+
+// ChecksFirst returns that note, so that a test kit can hold the step to the promise.
+func ChecksFirst[R any, ID comparable, S any](write Holder[R, ID, S]) bool {
+	return write.landedSlot().checksFirst
+}

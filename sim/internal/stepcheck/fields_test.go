@@ -45,11 +45,11 @@ func TestEveryFieldOfAPipelineIsConsidered(t *testing.T) {
 
 	considered := map[reflect.Type][]string{
 		reflect.TypeOf(write.Fold): {
-			"ID", "Read", "ReadFor", "Refs", "Guess", "Step", "Write", "proofSlot", "proof", "memory", // They are carried over.
+			"ID", "Read", "ReadFor", "Refs", "Guess", "Step", "Write", "proofSlot", "proof", "memory", "checksFirst", // They are carried over.
 			"Retry",          // The kit has its own schedules.
 			"stepper",        // It undoes changes in place, which the kit reports.
 			"startsFromZero", // Only outbox.Open reads it.
-			"onProvide",      // It only warns of the user's own Project.
+			"onProvide",      // It only refuses a replaced Project.
 			"_",
 		},
 		reflect.TypeOf(write): {
