@@ -2,7 +2,6 @@ package outbox_test
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -110,20 +109,18 @@ func TestAWrapperOfProjectSeesEveryBatchOfAWrappedTable(t *testing.T) {
 	t.Parallel()
 	store := outbox.OnEngine[Receipt](newStoringEngine())
 
-	for table, want := range map[outbox.Table[Receipt]]int{store: 0, struct{ outbox.Table[Receipt] }{store}: 2} {
-		l, projections := newLedger(t, table, outbox.Config{}), 0
-		project := l.write.Project
-		l.write.Project = func(
-			table outbox.Table[Receipt], ctx context.Context, key string, record outbox.Record[Account, Receipt],
-		) (map[string]error, error) {
-			projections++
-			return project(table, ctx, key, record)
-		}
-
-		l.mustCall(Payment{ID: fmt.Sprint("a", want)})
-		l.mustCall(Payment{ID: fmt.Sprint("b", want)})
-		assert.Equal(t, projections, want)
+	l, projections := newLedger(t, struct{ outbox.Table[Receipt] }{store}, outbox.Config{}), 0
+	project := l.write.Project
+	l.write.Project = func(
+		table outbox.Table[Receipt], ctx context.Context, key string, record outbox.Record[Account, Receipt],
+	) (map[string]error, error) {
+		projections++
+		return project(table, ctx, key, record)
 	}
+
+	l.mustCall(Payment{ID: "a"})
+	l.mustCall(Payment{ID: "b"})
+	assert.Equal(t, projections, 2)
 }
 
 // The requests that a result of Atomic gets for a key's first payment, for its second, and for a duplicate of the second.

@@ -1,16 +1,17 @@
 package landed
 
-// OnProvide sees the environment and the Project with which the pipeline of a fold is provided.
-type OnProvide[R any] func(env R, project any)
+// OnProvide sees the environment and the Project with which the pipeline of a fold is provided. Its error refuses them.
+type OnProvide[R any] func(env R, project any) error
 
 // SetOnProvide gives write that function, which may be nil.
 func SetOnProvide[R any, ID comparable, S any](write Holder[R, ID, S], onProvide OnProvide[R]) {
 	write.landedSlot().onProvide = onProvide
 }
 
-// NoteProvide calls the [OnProvide] of write, if it has one.
-func NoteProvide[R any, ID comparable, S any](write Holder[R, ID, S], env R, project any) {
+// CheckProvide returns the error of the [OnProvide] of write, if it has one.
+func CheckProvide[R any, ID comparable, S any](write Holder[R, ID, S], env R, project any) error {
 	if onProvide := write.landedSlot().onProvide; onProvide != nil {
-		onProvide(env, project)
+		return onProvide(env, project)
 	}
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
+	"github.com/goferry/goferry/internal/base/landed"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -110,6 +111,7 @@ func Remote[R any, E error, K comparable, I any, ID comparable, S, O any](
 	remote := write
 
 	remote.Fold = RemoteFold(r, write.Fold)
+	landed.SetOnProvide(&remote.Fold, nil) // The wrapper of Project only injects faults.
 	remote.Project = func(env R, ctx context.Context, key K, record S) (projected.Projection[ID], error) {
 		return Send(r, ctx, func() (projected.Projection[ID], error) { return write.Project(env, ctx, key, record) })
 	}

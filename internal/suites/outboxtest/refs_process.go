@@ -10,6 +10,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/base/landed"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -78,6 +79,7 @@ func (p *refsProcess) disturbed() refsPipeline {
 	write.Fold.ReadFor = p.readFor
 	write.Fold.Write = p.write
 	write.Project = p.project
+	landed.SetOnProvide(&write.Fold, nil) // This wrapper only injects faults.
 	return write
 }
 

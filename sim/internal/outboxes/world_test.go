@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goferry/goferry/internal/base/landed"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 )
@@ -114,6 +115,7 @@ func (w *world) spawn(run func(*process)) {
 
 func (w *world) run(p *process, ids []string) {
 	write := w.write
+	landed.SetOnProvide(&write.Fold, nil) // This wrapper only tells the table which state is being projected.
 	write.Project = func(_ outbox.Table[string], ctx context.Context, key string, r outbox.Record[string, string]) (map[string]error, error) {
 		return w.write.Project(projection{p, r.State}, ctx, key, r)
 	}
