@@ -95,12 +95,14 @@ func TestInputErrorsOfATableFailTheWholeBatch(t *testing.T) {
 	})
 }
 
-// watchedPayment returns a payment, and a function that reports whether anything still refers to its ID.
-func watchedPayment(cents int) (payment Payment, isAlive func() bool) {
-	id := strings.Repeat("x", 100)
+// watchedID is too long to share its allocation with other strings.
+func watchedID() string { return strings.Repeat("x", 100) }
+
+// watch returns a function that reports whether anything still refers to the memory of id.
+func watch(id string) (isAlive func() bool) {
 	pointer := weak.Make(unsafe.StringData(id))
 
-	return Payment{ID: id, Cents: cents}, func() bool {
+	return func() bool {
 		runtime.GC()
 		return pointer.Value() != nil
 	}
@@ -110,12 +112,19 @@ func TestAHangingInputDoesNotKeepTheOthersOfItsCallAlive(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		l := newLedger(t, outbox.OnEngine[Receipt](&hangingEngine{storingEngine: newStoringEngine()}), outbox.Config{})
 		keys := []string{"quick", "hanging"}
-		o := outboxtest.Open(t, l.write, l.table, func(p Payment) string { return keys[p.Call] }, outbox.Options{})
+
+		var isAlive func() bool
+		keyOf := func(p Payment) string {
+			if p.Cents < 0 {
+				isAlive = watch(p.ID) // This is the outbox's own copy.
+			}
+			return keys[p.Call]
+		}
+		o := outboxtest.Open(t, l.write, l.table, keyOf, outbox.Options{})
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		rejected, isAlive := watchedPayment(-1)
-		_, errs := o.SubmitAll(ctx, []Payment{rejected, {ID: "a", Call: 1}})
+		_, errs := o.SubmitAll(ctx, []Payment{{ID: watchedID(), Cents: -1}, {ID: "a", Call: 1}})
 		assert.NoError(t, errs[0])
 		assert.ErrorIs(t, errs[1], context.DeadlineExceeded)
 
@@ -127,7 +136,8 @@ func TestAHangingInputDoesNotKeepTheOthersOfItsCallAlive(t *testing.T) {
 func TestARowInMemoryDoesNotKeepTheExpiredRowsOfItsBatchAlive(t *testing.T) {
 	t.Parallel()
 	store := outbox.InMemory[Receipt]()
-	first, isAlive := watchedPayment(1)
+	first := Payment{ID: watchedID(), Cents: 1}
+	isAlive := watch(first.ID)
 	newLedger(t, store, outbox.Config{}).mustCall(first, Payment{ID: "young"})
 
 	removed := assert.Value(store.Expire(t.Context(), func(_ string, entry Entry) bool { return entry.ID != "young" }))
