@@ -98,11 +98,12 @@ func TestLoadedStates_ARetryGoesOnAtTheFailedRequest(t *testing.T) {
 		script script
 		want   string
 	}{
-		"the first lookup":  {refusing("find 1"), "get find! find load get find swap"},
-		"the second record": {refusing("get 2"), "get find load get! get find swap"},
-		"the second lookup": {refusing("find 2"), "get find load get find! find swap"},
-		"the commit":        {refusing("swap 1"), "get find load get find swap! swap"},
-		"load itself":       {refusing("load 1"), "get find load! load get find swap"},
+		"the first lookup":            {refusing("find 1"), "get find! find load get find swap"},
+		"the second record":           {refusing("get 2"), "get find load get! get find swap"},
+		"the second lookup":           {refusing("find 2"), "get find load get find! find swap"},
+		"the commit":                  {refusing("swap 1"), "get find load get find swap! swap"},
+		"load itself":                 {refusing("load 1"), "get find load! get find load get find swap"},
+		"load, and the read after it": {refusing("load 1", "get 2"), "get find load! get! load get find swap"},
 		"eleven failures": {
 			refusing("get 2", "get 3", "get 4", "get 5", "get 6", "get 7", "find 2", "find 3", "find 4", "find 5", "find 6"),
 			"get find load " + failing(6, "get") + "get " + failing(5, "find") + "get find load get find swap",
@@ -142,6 +143,28 @@ func TestLoadedStates_AResumedReadLoadsAgainAfterANewRow(t *testing.T) {
 		outcomes := l.mustCall(Payment{ID: "old", Cents: -60}, Payment{ID: "new", Cents: 1})
 		assert.Equal(t, outcomes[0].Result.Duplicate, true)
 		assert.Equal(t, outcomes[1].Result.Row.After.Cents, 41)
+	})
+}
+
+// The source goes down for good, but a rival has already loaded the state, and stores it.
+func TestLoadedStates_AFailingLoadIsNotRepeatedOnceTheStateIsStored(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		l, loads := newLedger(t, newTable(), outbox.Config{}), 0
+		rival := l
+
+		l.write = outbox.StartFrom(l.write, func(context.Context, string) (Account, error) {
+			loads++
+			if loads == 3 {
+				rival.mustCall(Payment{ID: "deposit", Cents: 100})
+			}
+			return Account{}, errDown
+		})
+
+		outcomes := l.mustCall(Payment{ID: "deposit", Cents: 100}, Payment{ID: "a", Cents: -60})
+
+		assert.Equal(t, loads, 3)
+		assert.Equal(t, outcomes[0].Result.Duplicate, true)
+		assert.Equal(t, outcomes[1].Result.Row.After, Account{Entries: 2, Cents: 40})
 	})
 }
 
