@@ -99,6 +99,20 @@ func TestRecentIgnoresAnIDThatItHas(t *testing.T) {
 }
 
 // Goroutines that go on from one value do not see each other's inputs.
+func TestRecentTakesNoInputWithoutAnIDForADuplicate(t *testing.T) {
+	t.Parallel()
+	r := fold.Recent[string, int]{}.Add("a", 1, 10)
+	_, found := r.Find("")
+	assert.Equal(t, found, false)
+
+	r = r.Add("", 2, 10).Add("", 3, 10) // A step may add an optional ID, and not look for it.
+	assert.EqualSlices(t, r.IDs(), []string{"a", ""})
+	assert.Panics(t, "a second input has the empty ID", func() { r.Find("") })
+
+	_, found = fold.Recent[int, int]{}.Add(0, 1, 10).Find(0)
+	assert.Equal(t, found, true)
+}
+
 func TestRecentIsShared(t *testing.T) {
 	t.Parallel()
 	var shared fold.Recent[int, int]

@@ -46,3 +46,14 @@ func (c contents[ID, O]) MarshalBinary() ([]byte, error) { return c.MarshalText(
 
 // UnmarshalBinary is UnmarshalText. It implements [encoding.BinaryUnmarshaler].
 func (c *contents[ID, O]) UnmarshalBinary(data []byte) error { return c.UnmarshalText(data) }
+
+// unencodableMap makes an encoder fail that calls none of these methods, as DynamoDB's attributevalue does by default. Such an
+// encoder sees only exported fields, so it would store the window as empty, and every duplicate would be applied again. It
+// supports no map whose key is a struct.
+type unencodableMap = map[storeARecentWithMarshalJSON]bool
+
+// storeARecentWithMarshalJSON has its name for the encoders that print the type of the key.
+type storeARecentWithMarshalJSON struct{}
+
+// unencodable is never modified.
+var unencodable = &unencodableMap{{}: true}

@@ -5,6 +5,7 @@ import (
 	"encoding/gob"
 	"encoding/xml"
 	"fmt"
+	"reflect"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -101,4 +102,32 @@ func TestAStructThatEmbedsARecentKeepsItsFields(t *testing.T) {
 	var got embedding
 	assert.Must(t, xml.Unmarshal(assert.Value(xml.Marshal(want)), &got))
 	assert.DeepEqual(t, got, want)
+}
+
+// hasStructKeys reports whether an encoder that follows exported fields, and calls no method, meets an entry of a map whose keys
+// are structs. DynamoDB's attributevalue is such an encoder, and fails there.
+func hasStructKeys(v reflect.Value) bool {
+	switch v.Kind() {
+	case reflect.Pointer:
+		return hasStructKeys(v.Elem())
+	case reflect.Map:
+		return v.Len() > 0 && v.Type().Key().Kind() == reflect.Struct
+	case reflect.Struct:
+		for field, value := range v.Fields() {
+			if (field.IsExported() || field.Anonymous) && hasStructKeys(value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func TestAnEncoderThatIgnoresAllMethodsCannotStoreARecentAsEmpty(t *testing.T) {
+	t.Parallel()
+	added := article{Recent: visits{}.Add("a", 1, 1).Add("b", 2, 1)}
+	decoded := assert.Value(encoders["gob"](added))
+
+	assert.Equal(t, hasStructKeys(reflect.ValueOf(added)), true)
+	assert.Equal(t, hasStructKeys(reflect.ValueOf(decoded)), true)
+	assert.Equal(t, hasStructKeys(reflect.ValueOf(article{})), false)
 }

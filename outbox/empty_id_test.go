@@ -42,3 +42,13 @@ func TestAStoredEmptyIDOpensButHasNoDuplicates(t *testing.T) {
 	assert.Equal(t, assert.Value(call(t.Context(), "k", []string{"a"}))[0].Result.Row, 6)
 	assert.EqualSlices(t, assert.Value(table.Rows(t.Context(), "k")), []int{5, 6})
 }
+
+func TestAWindowWithTheEmptyIDOpensButHasNoDuplicates(t *testing.T) {
+	t.Parallel()
+	table := outbox.InMemory[int]()
+	assert.Value(table.Swap(t.Context(), "k", "", []byte(`{"version":1,"state":5,"window":{"ids":[""],"outputs":[5]}}`), false))
+	call := counter(outbox.Config{Window: 10}).Provide(table).Call
+
+	assert.ErrorIs(t, assert.Err(call(t.Context(), "k", []string{""})), backends.ErrInvalid)
+	assert.Equal(t, assert.Value(call(t.Context(), "k", []string{"a"}))[0].Result.Row, 6)
+}
