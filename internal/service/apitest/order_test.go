@@ -1,6 +1,7 @@
 package apitest_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,8 +11,11 @@ import (
 	"time"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/service/memengine"
 )
 
 // till has a map, which evolve changes in place.
@@ -126,6 +130,53 @@ func TestOrderAfterALostReply_AFailedCommand(t *testing.T) {
 			} else {
 				wantTill(t, s, 6, "first", "last")
 			}
+		})
+	}
+}
+
+// overtaken is a database that drops one commit, calls a function instead, and reports an unknown outcome.
+type overtaken struct {
+	durable.LogEngine
+	instead chan func()
+}
+
+func (o overtaken) Kind(string) durable.Kind { return durable.LogsOnly(o) }
+
+func (o overtaken) CommitLog(
+	ctx context.Context, key string, fence backends.Fence, state []byte, added []durable.StoredEntry,
+) (backends.Fence, []backends.Mark, error) {
+	select {
+	case rival := <-o.instead:
+		rival()
+		return 0, nil, &backends.Error{Op: "commit", Class: backends.ErrUnknown, Err: faults.ErrLost}
+	default:
+		return o.LogEngine.CommitLog(ctx, key, fence, state, added)
+	}
+}
+
+// A list withdraws 80 of 100 cents, and then fails to withdraw 50. But its write is lost, and a rival stores the first ID.
+func TestOrderAfterALostReply_ARivalsCommandIsCompared(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		rivalsCents int
+		want        error
+	}{
+		"the same command": {-80, errFarTooMuch},
+		"another command":  {-10, nil}, // The till has never had the 20 cents on which the second command has failed.
+	} {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			d := tills()
+			d.Messages = nil
+			db := overtaken{memengine.New(), make(chan func(), 1)}
+			ours, rival := open(t, db, d), open(t, db, d)
+
+			assert.Value(rival.Submit(t.Context(), "k", "opening", 100))
+			db.instead <- func() { assert.NoError(t, assert.Err(rival.Submit(t.Context(), "k", "first", tt.rivalsCents))) }
+
+			list := []goferry.Request[int]{{Key: "k", ID: "first", Command: -80}, {Key: "k", ID: "second", Command: -50}}
+			_, errs := ours.SubmitAll(t.Context(), list)
+
+			assert.ErrorIs(t, errs[1], tt.want)
 		})
 	}
 }
