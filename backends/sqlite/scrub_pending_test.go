@@ -158,6 +158,24 @@ func TestATrimThatMissesItsScrubLeavesItPending(t *testing.T) {
 	})
 }
 
+func TestThePendingScrubOfRelease024IsFinished(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		const noteOfRelease024 = `INSERT OR REPLACE INTO deleted (kind, fence) VALUES (':scrub', random() | 1)`
+
+		f := withSecretFile(t, unwrapped)
+		assert.Value(f.app.Exec(noteOfRelease024))
+		assert.Equal(t, bytes.Contains(f.wal(), []byte(secretOfAnn)), true)
+
+		time.Sleep(time.Minute)
+		synctest.Wait()
+
+		var notes int
+		assert.Must(t, f.app.QueryRow(`SELECT count(*) FROM deleted WHERE kind = ':scrub'`).Scan(&notes))
+		assert.Equal(t, notes, 0)
+		assert.Equal(t, bytes.Contains(f.wal(), []byte(secretOfAnn)), false)
+	})
+}
+
 func TestNothingIsScrubbedWithoutAnErasure(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		f := withSecretFile(t, unwrapped)

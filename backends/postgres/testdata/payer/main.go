@@ -23,8 +23,7 @@ const keys = 10
 
 var configs = map[string]outbox.Config{
 	"empty":  {},
-	"cached": {WriteThrough: true, CacheBytes: 16 << 20},
-	"shared": {SharedKeys: true},
+	"cached": {CacheBytes: 16 << 20},
 }
 
 // These are stored like the types of internal/outboxtest, which a file outside the release cannot import.
@@ -60,12 +59,12 @@ func main() {
 	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(p payment) string { return fmt.Sprint(p.Call) }, write.Provide(table).Call)
 
 	for key := range keys {
-		go pay(ctx, lanes, key, config.SharedKeys)
+		go pay(ctx, lanes, key, config.CacheBytes == 0)
 	}
 	log.Fatal(outbox.NewSweeper(write, table).Run(ctx))
 }
 
-// pay shares every eighth ID with the test's replicas. If the program queues for its keys, no call may fail.
+// pay shares every eighth ID with the test's replicas. If the program always queues for its keys, no call may fail.
 func pay(ctx context.Context, lanes *ferry.Ferry[string, payment, outbox.Outcome[receipt]], key int, queues bool) {
 	for n := 0; ; {
 		id := fmt.Sprint("old", n)
