@@ -76,7 +76,7 @@ func TestABatchIsSingleInputs_NoFreeSeatIsRefused(t *testing.T) {
 	assert.Equal(t, rejections > 0, true)
 }
 
-func TestTheCallsOfAStepGrowLinearlyWithItsRejections(t *testing.T) {
+func TestAnErrorThatCanReferToTheStateCausesAThirdRunOnlyAheadOfAChange(t *testing.T) {
 	t.Parallel()
 	const size = 100
 	calls := 0
