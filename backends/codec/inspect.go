@@ -145,11 +145,15 @@ func mapWith(key, element reflect.Value) reflect.Value {
 
 func (p planner) planStruct(at place) step {
 	members := membersOf(at)
+	return fields(members, func(m member) step { return p.planMember(m, members) })
+}
 
+// fields returns the step for a struct with these members.
+func fields(members []member, plan func(member) step) step {
 	var indexes [][]int
 	var fieldSteps []step
 	for _, m := range members {
-		inside := p.planMember(m, members)
+		inside := plan(m)
 		if inside != nil {
 			indexes = append(indexes, m.Index)
 			fieldSteps = append(fieldSteps, inside)
