@@ -9,10 +9,12 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 type (
@@ -182,3 +184,14 @@ func (gateway) AppendText(b []byte) ([]byte, error) { return append(b, "none"...
 func (*gateway) UnmarshalText([]byte) error         { return nil }
 
 func TestLosslessEncoding_AnUnusedMarshalTextMayPanicOnV2(t *testing.T) { brings(gateway{})(t) }
+
+func TestJSONRewritesATimeInAnEmbeddedMap(t *testing.T) {
+	t.Parallel()
+
+	type dates struct {
+		Name   string
+		Others map[string]time.Time `json:",embed"`
+	}
+	stored := storedText(dates{"a", map[string]time.Time{"left": time.Time{}.In(oldBerlin)}})
+	assert.Equal(t, stored, `{"Name":"a","left":"0001-01-01T00:00:00Z"}`)
+}
