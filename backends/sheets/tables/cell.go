@@ -22,7 +22,7 @@ func cellOf(v reflect.Value) (cell any, problem string) {
 		if err != nil {
 			return nil, "the value has no text form" // The error may quote the value.
 		}
-		return textCell(string(b))
+		return textCell(withExactOffset(string(b), text))
 	case v.Kind() == reflect.String:
 		return textCell(v.String())
 	case v.Kind() == reflect.Bool:
@@ -87,6 +87,28 @@ func setCell(v reflect.Value, cell any) bool {
 	}
 	v.SetUint(uint64(number))
 	return number >= 0 && !v.OverflowUint(uint64(number))
+}
+
+// withExactOffset returns text, which value has written, or the same instant in UTC if value is a time that text misstates.
+// In most zones, the zero time and dates before 1900 have an offset with seconds, which RFC 3339 drops.
+func withExactOffset(text string, value any) string {
+	zoned, isTime := value.(interface { // A struct that embeds a time.Time has these methods too.
+		Location() *time.Location
+		UTC() time.Time
+	})
+	if !isTime {
+		return text
+	}
+	if _, err := time.Parse(time.RFC3339, text); err != nil { // The struct has a format of its own, or embeds a nil pointer.
+		return text
+	}
+
+	t := zoned.UTC().In(zoned.Location())
+	exact, err := t.UTC().MarshalText()
+	if _, offset := t.Zone(); offset%60 == 0 || err != nil || text != t.Format(time.RFC3339Nano) {
+		return text
+	}
+	return string(exact)
 }
 
 // timeOf reads a date cell or ISO text.

@@ -82,6 +82,28 @@ func TestLosslessEncoding_ObjectsComeBack(t *testing.T) {
 	})
 }
 
+func TestLosslessEncoding_OffsetWithSeconds(t *testing.T) {
+	in(t, func(w world) {
+		service, err := w.server.Service(w.Context())
+		assert.Must(w, err)
+		queue := sheets.Open(service, w.id, sheets.Config{Tables: []sheets.Table{tables.Schema[Everything]()}})
+		defer func() { assert.Must(w, queue.Close(w.Context())) }()
+		assert.Must(w, queue.Initialize(w.Context()))
+		all := tables.Of[Everything](tables.NewDB(queue))
+
+		for offset, wantOffset := range map[int]int{53*60 + 28: 0, 3600: 3600} {
+			created := time.Time{}.In(time.FixedZone("", offset))
+			assert.Must(w, all.Insert(w.Context(), &Everything{Key: int64(offset), common: common{created}}))
+
+			got, err := all.Find(w.Context(), fmt.Sprint(offset))
+			assert.Must(w, err)
+			_, gotOffset := got.Created.Zone()
+			assert.Equal(w, got.Created.IsZero(), true)
+			assert.Equal(w, gotOffset, wantOffset)
+		}
+	})
+}
+
 func TestLosslessEncoding_ValuesThatNoCellHolds(t *testing.T) {
 	in(t, func(w world) {
 		c := w.start()

@@ -70,4 +70,5 @@
 // A time.Time is stored as ISO text. It also reads a date cell, whose wall clock is taken as UTC, and
 // an update keeps that a date cell unless the new time has an offset or is finer than a millisecond.
 // A date cell that is adopted from a visible sheet is read in the spreadsheet's time zone instead.
+// ISO text has no seconds in an offset, so a time with such an offset, as in most zones before 1900, is stored in UTC.
 package tables
