@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/goferry/goferry/backends/codec"
+	"github.com/goferry/goferry/internal/base/jsonvalue"
 )
 
 // converter has pgx's codecs and two buffers. It is not safe for concurrent use, so take one from converters.
@@ -23,9 +26,9 @@ var converters = sync.Pool{New: func() any { return &converter{types: newTypes()
 // newTypes returns pgx's default codecs, but for those whose results depend on the process or the session, or lose data.
 func newTypes() *pgtype.Map {
 	types := pgtype.NewMap()
-	replace := func(oid uint32, codec pgtype.Codec) *pgtype.Type {
+	replace := func(oid uint32, with pgtype.Codec) *pgtype.Type {
 		original, _ := types.TypeForOID(oid)
-		replacement := &pgtype.Type{Name: original.Name, OID: oid, Codec: codec}
+		replacement := &pgtype.Type{Name: original.Name, OID: oid, Codec: with}
 		types.RegisterType(replacement)
 		return replacement
 	}
@@ -39,11 +42,14 @@ func newTypes() *pgtype.Map {
 	return types
 }
 
+// parts writes the fields of a row. Unlike json.Marshal, it keeps the instant of a time whose offset has seconds.
+var parts = codec.JSON[jsonvalue.Part]()
+
 // marshalByPointer also uses methods with pointer receivers. json.Marshal(value) would write a big.Int as {}.
 func marshalByPointer(value any) ([]byte, error) {
 	pointer := reflect.New(reflect.TypeOf(value))
 	pointer.Elem().Set(reflect.ValueOf(value))
-	return json.Marshal(pointer.Interface())
+	return parts.Encode(jsonvalue.Part{Pointer: pointer.Interface()})
 }
 
 // signedIntervalCodec writes "-1 day +02:00:00". Without the plus, the IntervalStyle sql_standard would negate the hours too.
