@@ -86,7 +86,8 @@ func TestServiceForgetsWhatAResetHasRemoved(t *testing.T) {
 }
 
 // Law UniqueFences: a standby has the files of its primary, so after a reset only the start time tells the two
-// apart. After the promotion, only the file tells two resets apart.
+// apart. After the promotion, only the file tells two resets apart. Two histories can also have the same transaction IDs,
+// so each old fence is given the xmin of the current record.
 func TestResetsAroundAFailover(t *testing.T) {
 	t.Parallel()
 	ctx, c := t.Context(), newCluster(t)
@@ -97,15 +98,19 @@ func TestResetsAroundAFailover(t *testing.T) {
 	c.detach()
 	lost := assert.Value(records.Commit(ctx, "k", none(), logOf("lost")))
 	lostFence := db.Stored(lost.Fence)
+	lost.Fence ^= db.XminPart(lost.Fence)
 
 	c.promote()
 	promoted := assert.Value(records.Commit(ctx, "k", none(), logOf("promoted")))
 	assert.Equal(t, db.Stored(promoted.Fence), lostFence)
+	promotedXmin := db.XminPart(promoted.Fence)
+	lost.Fence ^= promotedXmin
 	assert.ErrorIs(t, assert.Err(records.Commit(ctx, "k", lost, logOf("late"))), backends.ErrConflict)
 
 	run(t, c.pool, db.In(resetStore))
 	current := assert.Value(records.Commit(ctx, "k", none(), logOf("current")))
 	assert.Equal(t, db.Stored(current.Fence), lostFence)
+	promoted.Fence ^= promotedXmin ^ db.XminPart(current.Fence)
 	assert.ErrorIs(t, assert.Err(records.Commit(ctx, "k", promoted, logOf("late"))), backends.ErrConflict)
 	assert.NoError(t, assert.Err(records.Commit(ctx, "k", current, logOf("next"))))
 }

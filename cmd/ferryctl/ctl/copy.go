@@ -160,7 +160,9 @@ func explain(kind string, err error) error {
 		return fmt.Errorf("%s has logs, and %w: name the other kinds with -kind", kind, err)
 	case errors.Is(err, copying.ErrInUse):
 		return fmt.Errorf("nothing was copied: in %s, %w. It may be in use, or FROM and TO may be swapped.\n"+
-			"To lose those writes, as after a rehearsal, empty the tables of your views in TO, and copy once with -force and -delete", kind, err)
+			"To lose those writes, as after a rehearsal, empty the tables of your views in TO, and copy once with -force and -delete.\n"+
+			"A target on PostgreSQL also seems to have such writes after an upgrade of ferryctl, a restart of its server or a rewrite "+
+			"of its tables. If you are sure that nothing has written to TO, copy once with -force", kind, err)
 	case errors.Is(err, copying.ErrForeign):
 		return fmt.Errorf("the target has the key %w in %s: it is not a copy, or the key was deleted since; -delete removes such keys", err, kind)
 	}
