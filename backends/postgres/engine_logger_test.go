@@ -25,11 +25,11 @@ func loggedByOutbox(t *testing.T, store *outbox.Store[movement], use func(*outbo
 }
 
 func TestTheWarningsOfATableGoToItsOutbox(t *testing.T) {
-	s := newStockTable(t, plainMovements+"ALTER TABLE SCHEMA.movement ALTER at SET DEFAULT now()", nil)
+	s := newStockTable(t, plainMovements+"ALTER TABLE SCHEMA.movement ALTER note SET DEFAULT current_user", nil)
 	loggedDuring(func() { s.anotherProcess(nil).leaveWaiting("waiting", 9) })
 
 	logged := loggedByOutbox(t, s.store, func(stock *outbox.Outbox[int, movement, movement]) {
-		assert.Value(stock.Submit(t.Context(), movement{ID: "without a time", Warehouse: 1}))
+		assert.Value(stock.Submit(t.Context(), movementOf("without a note")))
 		assert.ErrorContains(t, assert.Err(stock.Submit(t.Context(), movement{ID: "bad", Warehouse: 9})), "23503")
 	})
 	assert.Contains(t, logged, "overwrites the default", "a table refuses inputs", waitingRowsWarning)

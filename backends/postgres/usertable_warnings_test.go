@@ -35,23 +35,23 @@ func wantOneWarning(t *testing.T, logged string, parts ...string) {
 }
 
 func TestTableWarnsOnceOfAZeroOverADefault(t *testing.T) {
-	s := newStockTable(t, plainMovements+"ALTER TABLE SCHEMA.movement ALTER at SET DEFAULT now()", nil)
+	s := newStockTable(t, plainMovements+"ALTER TABLE SCHEMA.movement ALTER note SET DEFAULT current_user", nil)
 
 	for key, path := range valuePaths {
 		process := s.anotherProcess(nil).on(path)
-		bookWithoutTime := func(id string) string {
-			return loggedDuring(func() {
-				assert.NoError(t, assert.Value(process.submit(key, movement{ID: id, Warehouse: 1})).Err)
-			})
+		bookWithNote := func(id, note string) string {
+			m := movementOf(id)
+			m.Note = note
+			return loggedDuring(func() { assert.NoError(t, assert.Value(process.submit(key, m)).Err) })
 		}
 
-		assert.Equal(t, loggedDuring(func() { process.book(key, "a") }), "")
-		assert.Contains(t, bookWithoutTime("b"), "WARN", "overwrites the default", "column=at")
+		assert.Equal(t, bookWithNote("a", "set"), "")
+		assert.Contains(t, bookWithNote("b", ""), "WARN", "overwrites the default", "column=note")
 
 		s.run("ALTER TABLE SCHEMA.movement ALTER number TYPE bigint")
-		assert.Equal(t, bookWithoutTime("c"), "")
+		assert.Equal(t, bookWithNote("c", ""), "")
 	}
-	assert.Equal(t, s.value("SELECT count(*) FROM SCHEMA.movement WHERE at < '0002-01-01'"), "6")
+	assert.Equal(t, s.value("SELECT count(*) FROM SCHEMA.movement WHERE note = ''"), "6")
 }
 
 func TestTableKnowsWhichZerosOverwriteADefault(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// defaultKind says what a column holds if an INSERT omits it. It only decides about a warning.
+// defaultKind says what a column holds if an INSERT omits it. It decides about a warning, and about [Layout.CheckTimes].
 type defaultKind int
 
 const (
@@ -21,6 +21,10 @@ var (
 	quotedPattern = regexp.MustCompile(`'[^']*'|"[^"]*"`)
 	castPattern   = regexp.MustCompile(`::[a-z0-9_. ]+`) // The type may be followed by a length, which looks like a call.
 	callPattern   = regexp.MustCompile(`[a-z0-9_]\(|CURRENT_|LOCALTIME|USER`)
+
+	// These functions only convert their arguments, so to_timestamp(0) is a constant. Before version 14, the server prints
+	// AT TIME ZONE as a call of timezone.
+	conversionPattern = regexp.MustCompile(`\b(timezone|to_date|to_timestamp|make_date|make_timestamp|make_timestamptz)\(`)
 )
 
 // UnmarshalJSON takes the SQL of a default. That is not kept, because it varies with the settings of the session.
@@ -31,6 +35,7 @@ func (k *defaultKind) UnmarshalJSON(data []byte) error {
 	}
 	sql = quotedPattern.ReplaceAllString(sql, "x")
 	sql = castPattern.ReplaceAllString(sql, " ")
+	sql = conversionPattern.ReplaceAllString(sql, " (")
 
 	switch {
 	case callPattern.MatchString(sql):
