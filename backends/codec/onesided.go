@@ -83,17 +83,20 @@ func trying(at place, pos position) step {
 			return nil
 		}
 		if !isReadBack(v, pos) {
-			return notReadByItsMethod(at.Type)
+			return notReadByItsMethod(v)
 		}
 		passed.add(p)
 		return nil
 	}
 }
 
-func notReadByItsMethod(t reflect.Type) error {
+func notReadByItsMethod(v reflect.Value) error {
 	cure := "give the type a marshal method that agrees with it, or store only values that it accepts"
-	if embedsUnmarshaler(t) {
+	if embedsUnmarshaler(v.Type()) {
 		cure = "give the embedded field a name, or give the type marshal and unmarshal methods of its own that agree"
 	}
-	return fmt.Errorf("the unmarshal method of %v does not read back what is written: %s", t, cure)
+	if v.IsZero() {
+		cure = "this one is unset, so set it, or tag its field omitzero; otherwise " + cure
+	}
+	return fmt.Errorf("the unmarshal method of %v does not read back what is written: %s", v.Type(), cure)
 }

@@ -33,6 +33,16 @@ type (
 		Owner   string
 	}
 
+	// inEuros has a method of its own, but its plain type still inherits that of Limits.
+	inEuros struct {
+		Limits
+		Balance  int
+		Currency string
+	}
+
+	// forgetful has got a field after its method was written.
+	forgetful struct{ Name, Note string }
+
 	// dueDay reads only the dates of requests, but is written as a time.Time.
 	dueDay struct{ time.Time }
 
@@ -68,6 +78,19 @@ func (l *Limits) UnmarshalJSON(text []byte) error {
 	type plain Limits
 	l.Daily = 100
 	return json.Unmarshal(text, (*plain)(l))
+}
+
+func (e *inEuros) UnmarshalJSON(text []byte) error {
+	type plain inEuros
+	e.Currency = "EUR"
+	return json.Unmarshal(text, (*plain)(e))
+}
+
+func (f *forgetful) UnmarshalJSON(text []byte) error {
+	var known struct{ Name string }
+	err := json.Unmarshal(text, &known)
+	f.Name = known.Name
+	return err
 }
 
 func (d *dueDay) UnmarshalJSON(text []byte) (err error) {
@@ -281,6 +304,9 @@ func TestJSONRefusesWhatAnUnmarshalMethodDoesNotReadBack(t *testing.T) {
 		typ, cure string
 	}{
 		"an inherited method":      {encodeInTurn(prepaid{Limits{50}, 1250, ""}), "prepaid", name},
+		"one beside a default":     {encodeInTurn(inEuros{Limits{50}, 1250, "EUR"}), "inEuros", name},
+		"a forgotten field":        {encodeInTurn(forgetful{"ann", ""}, forgetful{"ann", "secret"}), "forgetful", marshal},
+		"an unset enum":            {encodeInTurn(struct{ Phase phase }{}), "phase", "this one is unset"},
 		"a debt":                   {encodeInTurn([1]prepaid{{Balance: -1250}}), "prepaid", name},
 		"two levels":               {encodeInTurn(nested{prepaid{Limits{50}, 1250, ""}}), "nested", name},
 		"two embedded methods":     {encodeInTurn(twoLents{Limits{50}, "secret"}), "twoLents", name},

@@ -22,7 +22,7 @@ func isReadBack(v reflect.Value, pos position) bool {
 	if bytes.Equal(text, again) && pos != asKey {
 		return true
 	}
-	if vanishes(v, first) || losesOuterFields(v, first) {
+	if vanishes(v, first) || losesScalar(v, first) || losesOuterFields(v, first) {
 		return false
 	}
 
@@ -56,6 +56,33 @@ func vanishes(v, decoded reflect.Value) bool {
 		return false
 	}
 	return hasData(v)
+}
+
+// losesScalar reports whether v is a struct with a number, a bool or a text that has data, and is zero in the decoded copy. The
+// method has then forgotten a field, or has passed the JSON to the method of an embedded one and filled in a default.
+//
+// It skips a field that has methods of its own, which may filter it, and a struct whose marshal method may leave fields out.
+func losesScalar(v, decoded reflect.Value) bool {
+	at := place{v.Type(), true}
+	if at.Kind() != reflect.Struct || at.marshals() {
+		return false
+	}
+
+	for _, m := range membersOf(at) {
+		isScalar := m.Type.Kind() <= reflect.Complex128 || m.Type.Kind() == reflect.String
+		if !isScalar || jsonvalue.Unmarshals(m.Type) || (place{m.Type, true}).marshals() {
+			continue
+		}
+
+		// Each error says that the member is in an embedded struct whose pointer is nil.
+		if _, err := v.FieldByIndexErr(m.Index); err != nil || !writesData(m.StructField, v) {
+			continue
+		}
+		if read, err := decoded.FieldByIndexErr(m.Index); err != nil || read.IsZero() {
+			return true
+		}
+	}
+	return false
 }
 
 // losesOuterFields reports whether v, or a struct that it embeds, seems to be read by the method of an embedded field:
