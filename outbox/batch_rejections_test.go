@@ -98,6 +98,27 @@ func TestAnErrorThatCanReferToTheStateCausesAThirdRunOnlyAheadOfAChange(t *testi
 	assert.Equal(t, calls, 3*(size+1))
 }
 
+// One rejection leaves a trace, for which the first run rejects every second input after it. Those are accepted in the end.
+func TestFalseRejectionsOfTheFirstRunCostNoCopiesOfTheState(t *testing.T) {
+	t.Parallel()
+	states := map[uintptr]map[string]int{}
+	write := shopOf(func(s shop, o order) (shop, slip, error) {
+		states[addressOf(s.Stock)] = s.Stock
+		return moveOrCount(s, o)
+	}, outbox.Config{})
+
+	batch := []order{bolts("delivery", 100), bolts("too many", -1000)}
+	for i := range 50 {
+		batch = append(batch, order{ID: fmt.Sprint("nut", i), Item: "nut", N: 1}, bolts(fmt.Sprint("bolt", i), -1))
+	}
+	_, state := callShop(t, write, outbox.InMemory[slip](), batch...)
+
+	assert.DeepEqual(t, state.Stock, map[string]int{"bolt": 50, "nut": 50})
+	if len(states) > 10 {
+		t.Errorf("the step has seen %d states, want at most 10", len(states))
+	}
+}
+
 // A slice that has grown by append has spare capacity, in which the next append writes without changing the state.
 func TestABatchIsSingleInputs_ARejectionShowsNoLaterRejection(t *testing.T) {
 	t.Parallel()
