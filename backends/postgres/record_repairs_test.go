@@ -16,7 +16,7 @@ import (
 
 // repairBalance adds 100 cents to the account "0", and leaves the column fence alone.
 const repairBalance = `UPDATE SCHEMA.record SET body = convert_to(jsonb_set(convert_from(body, 'UTF8')::jsonb, '{state,Cents}',
-	to_jsonb((convert_from(body, 'UTF8')::jsonb #>> '{state,Cents}')::int + 100))::text, 'UTF8') WHERE key = '0'`
+	to_jsonb((convert_from(body, 'UTF8')::jsonb #>> '{state,Cents}')::bigint + 100))::text, 'UTF8') WHERE key = '0'`
 
 // auditRecords adds triggers as audits often have them. Their EXCEPTION blocks are subtransactions.
 const auditRecords = `CREATE TABLE SCHEMA.trail (key text);

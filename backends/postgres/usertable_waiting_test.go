@@ -132,6 +132,24 @@ func TestATableJudgesItsRows_OpenRefusesAWrapper(t *testing.T) {
 	assert.Equal(t, s.rows(), "NULL")
 }
 
+// On other stores, the error advises a wrapper of the table, with which every input would fail here.
+func TestAReplacedProjectOnATableIsNotToldToWrapIt(t *testing.T) {
+	t.Parallel()
+	s := newStockTable(t, plainMovements, nil)
+
+	write := movementsWith(outbox.Config{})
+	write.Project = wrappedProject(write.Project)
+	_, err := outbox.Open(write, s.store, alwaysK, outbox.Options{})
+
+	assert.ErrorContains(t, err, "fill it from the table's rows")
+}
+
+func wrappedProject[T, R, P any](
+	project func(T, context.Context, string, R) (P, error),
+) func(T, context.Context, string, R) (P, error) {
+	return func(table T, ctx context.Context, key string, record R) (P, error) { return project(table, ctx, key, record) }
+}
+
 func TestATableJudgesItsRows_NoInputGetsPastAWrapper(t *testing.T) {
 	t.Parallel()
 	s := newStockTable(t, plainMovements, nil)
