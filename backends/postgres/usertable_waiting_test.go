@@ -147,7 +147,9 @@ func TestAReplacedProjectOnATableIsNotToldToWrapIt(t *testing.T) {
 func wrappedProject[T, R, P any](
 	project func(T, context.Context, string, R) (P, error),
 ) func(T, context.Context, string, R) (P, error) {
-	return func(table T, ctx context.Context, key string, record R) (P, error) { return project(table, ctx, key, record) }
+	return func(table T, ctx context.Context, key string, record R) (P, error) {
+		return project(table, ctx, key, record)
+	}
 }
 
 func TestATableJudgesItsRows_NoInputGetsPastAWrapper(t *testing.T) {
