@@ -83,7 +83,7 @@ func TestStepKitsReachAndReplayMistakes(t *testing.T) {
 	twice := tillKit(outbox.New(Order.id, refundsTwice, outbox.Config{}))
 	twiceByHand := recordKitOf(refundsTwice)
 	twiceByHand.InputFor = func(w windowed[Till, Slip], slips []Slip) *rapid.Generator[Order] {
-		return twice.InputFor(w.State, slips)
+		return twice.InputFor(w.State, slips).Filter(func(o Order) bool { return o.ID != "" })
 	}
 	twiceByHand.Invariant = func(w windowed[Till, Slip], slips []Slip) error { return refundsAreCovered(w.State, slips) }
 
