@@ -14,6 +14,7 @@ import (
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/projected"
 )
@@ -395,6 +396,33 @@ func TestSheetsAreWrittenInOrder(t *testing.T) {
 		}
 		w.wantColumn(colStatus, slices.Repeat([]string{"done"}, 24)...)
 	})
+}
+
+// One request carries the transactions of many callers, so by default it must not be sent with the credentials of one.
+func TestABatchGetsACallersContextValuesOnlyIfAskedTo(t *testing.T) {
+	t.Parallel()
+	type tenant struct{}
+
+	for want, values := range map[any]func([]context.Context) context.Context{nil: nil, "acme": ferry.FirstCaller} {
+		t.Run(fmt.Sprint(want), func(t *testing.T) {
+			one(t, func(w world) {
+				var seen []any
+				q := w.process(unpaced, func(c *sheets.Config) {
+					c.Ferry.Values = values
+					c.Ferry.Observer.BatchStarted = func(ctx context.Context, _ ferry.Batch) context.Context {
+						seen = append(seen, ctx.Value(tenant{}))
+						return ctx
+					}
+				})
+				assert.Must(w, q.Initialize(w.Context()))
+
+				_, err := q.Submit(context.WithValue(w.Context(), tenant{}, "acme"), insert("t1", "u1", "Ann"))
+
+				assert.Must(w, err)
+				assert.EqualSlices(w, seen, []any{want})
+			})
+		})
+	}
 }
 
 // A projection may outlive its batch. When it then retries and fails, later batches still get their turn.
