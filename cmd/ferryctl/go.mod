@@ -3,7 +3,7 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270109191644-13c1ee45447b
+	github.com/goferry/goferry v0.0.0-20270109194910-5b8061483dd4
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270105154400-cd9c35bcc135
 	github.com/goferry/goferry/backends/postgres v0.0.0-20270109191644-13c1ee45447b
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20270108152339-4d4b4f2a208d

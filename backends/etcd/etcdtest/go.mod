@@ -13,7 +13,7 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20270109191644-13c1ee45447b
+	github.com/goferry/goferry v0.0.0-20270109194910-5b8061483dd4
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270105154400-cd9c35bcc135
 	go.etcd.io/bbolt v1.5.0
 	go.etcd.io/etcd/client/v3 v3.7.3
