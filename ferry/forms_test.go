@@ -27,23 +27,16 @@ func openPerKey[K comparable, I, O any](
 
 // openKeyless is the same for Keyless. Config.Values is NoValues by default.
 func openKeyless(t *testing.T, cfg ferry.Config, call func(context.Context, []int) ([]int, error)) *writer {
-	f := ferry.Keyless(withValues(cfg), call)
+	f := ferry.Keyless(lanedefaults.ForAnyStore(cfg), call)
 	closeAtEnd(t, f.Close)
 	return f
 }
 
 // openLookup is the same for Lookup.
 func openLookup(t *testing.T, cfg ferry.Config, call func(context.Context, []int) (map[int]int, error)) *loader {
-	f := ferry.Lookup(withValues(cfg), call)
+	f := ferry.Lookup(lanedefaults.ForAnyStore(cfg), call)
 	closeAtEnd(t, f.Close)
 	return f
-}
-
-func withValues(cfg ferry.Config) ferry.Config {
-	if cfg.Values == nil {
-		cfg.Values = ferry.NoValues
-	}
-	return cfg
 }
 
 func closeAtEnd(t *testing.T, closeFerry func(context.Context) error) {

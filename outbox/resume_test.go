@@ -146,7 +146,7 @@ func TestLoadedStates_AResumedReadLoadsAgainAfterANewRow(t *testing.T) {
 	})
 }
 
-// The source goes down for good, but a rival has already loaded the state, and stores it.
+// The source goes down permanently, but a rival has already loaded the state, and stores it.
 func TestLoadedStates_AFailingLoadIsNotRepeatedOnceTheStateIsStored(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		l, loads := newLedger(t, newTable(), outbox.Config{}), 0
