@@ -10,7 +10,7 @@ var (
 // Traits implements [bundled.Engine].
 func (e engine) Traits() bundled.Traits {
 	return bundled.Traits{
-		Gathers:      true,
+		GatherBelow:  bundled.UsualGatherBelow,
 		ChecksUnread: true,
 		SharesExpiry: true,
 

@@ -81,7 +81,7 @@ var _ bundled.Engine = Engine{}
 
 // Traits implements [bundled.Engine]. Commits share nothing, so a duplicate ID harms no other.
 func (Engine) Traits() bundled.Traits {
-	return bundled.Traits{Gathers: true, ChecksUnread: true}
+	return bundled.Traits{GatherBelow: bundled.UsualGatherBelow, ChecksUnread: true}
 }
 
 // Entries implements [durable.LogEngine].

@@ -30,8 +30,8 @@ func ForBundledStore(c ferry.Config) ferry.Config {
 	return ForAnyStore(c)
 }
 
-// WithGathering returns c for a store that is known to take larger batches: see bundled.Traits.Gathers.
-func WithGathering(c ferry.Config) ferry.Config {
-	c.GatherBelow = cmp.Or(c.GatherBelow, 250*time.Millisecond)
+// WithGathering returns c for a store that has this bundled.Traits.GatherBelow.
+func WithGathering(c ferry.Config, below time.Duration) ferry.Config {
+	c.GatherBelow = cmp.Or(c.GatherBelow, below)
 	return c
 }

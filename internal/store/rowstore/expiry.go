@@ -36,7 +36,7 @@ type Surveyor interface {
 type KeyReader interface {
 	Remover
 
-	// ReadKey returns the body of the record, or nil, and the rows that a [Scanner] would yield for key.
+	// ReadKey returns the body of the record, or nil, and the rows of key in the order of the engine's Rows.
 	ReadKey(ctx context.Context, key string) (record []byte, rows []Row, err error)
 }
 
@@ -51,8 +51,8 @@ type Record struct {
 type TableReader interface {
 	Remover
 
-	// ReadTables returns the settled records that it can decode, and the rows that a [Scanner] would yield. It reads
-	// the rows no earlier than the records.
+	// ReadTables returns the settled records that it can decode, and the rows, which it reads no earlier than the
+	// records. Those of each key are in the order of the engine's Rows. It may omit the keys that have no record.
 	ReadTables(ctx context.Context) ([]Record, []Row, error)
 
 	// ReplaceBodies commits each Body whose record still has that Fence, and skips the others. The records stay settled. It

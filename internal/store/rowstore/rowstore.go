@@ -2,10 +2,7 @@
 // bundled engine. Find them with durable.As. Their methods follow the rules of durable.Engine for contexts, bytes and errors.
 package rowstore
 
-import (
-	"context"
-	"iter"
-)
+import "context"
 
 // The bounds of one call of [Remover].RemoveUnchanged.
 const (
@@ -21,10 +18,10 @@ type Row struct {
 	Body    []byte
 
 	// Seq never changes while the row exists. For a [Pager] it is positive, and ascends strictly in the order of the
-	// engine's Rows. A [Scanner] may use any number that tells the row from a later one with its ID, or zero.
+	// engine's Rows. Another engine may use any number that tells the row from a later one with its ID, or zero.
 	Seq int64
 
-	// Err says why a Scanner cannot decode the row. Only Key is then reliable.
+	// Err says why a [KeyReader] or a [TableReader] cannot decode the row. Only Key is then reliable.
 	Err error
 }
 
@@ -51,7 +48,7 @@ type Remover interface {
 	RemoveUnchanged(ctx context.Context, rows []Row) (int, error)
 }
 
-// Pager is an engine whose database can sort the rows of a key. It is also a durable.RowFinder.
+// Pager is an engine whose database can sort the rows of a key. It is also a durable.RowFinder and a [Surveyor].
 type Pager interface {
 	Remover
 
@@ -68,13 +65,4 @@ type Pager interface {
 	// IndexRows creates that index, for all kinds, unless it exists. It finishes or replaces what an interrupted call has left, and
 	// several processes may call it at once. Only ctx limits its time.
 	IndexRows(ctx context.Context) error
-}
-
-// Scanner is an engine that can read the rows of all keys in one pass.
-type Scanner interface {
-	Remover
-
-	// ScanRows yields every row that exists throughout, once. Those of each key are in the order of the engine's Rows, and
-	// keys may be interleaved. The loop's body may call the engine. An error ends the sequence. It may omit the keys that have no record.
-	ScanRows(ctx context.Context) iter.Seq2[Row, error]
 }

@@ -15,10 +15,10 @@ import (
 	"github.com/goferry/goferry/outbox/internal/expiry"
 )
 
-// table is a [rowstore.Pager] that counts its work. Each key has the rows from 1 to length, which removals leave in place.
+// table is a [rowstore.Surveyor] that counts its work. Each key has the rows from 1 to length, which removals leave in place.
 type table struct {
 	durable.Engine
-	rowstore.Pager
+	rowstore.Surveyor
 
 	keys    []string
 	length  int64
@@ -31,13 +31,19 @@ type table struct {
 	removals    []int
 }
 
-func (t *table) List(context.Context, durable.Listing, string) ([]string, string, error) {
+func (t *table) ListKeys(context.Context, string) ([]string, string, error) {
 	return t.keys, "", nil
 }
 
-func (t *table) Read(context.Context, string) (durable.StoredRecord, error) {
-	return durable.StoredRecord{}, nil
+// OldestRows leaves the bodies empty, so each key is read by itself.
+func (t *table) OldestRows(_ context.Context, keys []string, _ int) (rows []rowstore.Row, _ error) {
+	for _, key := range keys {
+		rows = append(rows, rowstore.Row{Key: key})
+	}
+	return rows, nil
 }
+
+func (t *table) RecordPrefixes(context.Context, []string) (map[string][]byte, error) { return nil, nil }
 
 func (t *table) RowsIndexed(context.Context) (bool, error) { return t.indexed, nil }
 

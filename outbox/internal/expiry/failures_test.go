@@ -102,7 +102,7 @@ func TestOnlyFiveFailuresInARowEndTheRun(t *testing.T) {
 			return errTimeout
 		}
 
-		removed, _ := expiry.Run(t.Context(), sorts["Pager"](s), allOld)
+		removed, _ := expiry.Run(t.Context(), unindexed{s}, allOld)
 		assert.Equal(t, removed, want)
 	}
 }

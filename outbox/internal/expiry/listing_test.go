@@ -137,31 +137,3 @@ func TestTheJudgeSeesEachRowOnce(t *testing.T) {
 		}
 	})
 }
-
-// scanner is the engine of a module that is older than the core.
-type scanner struct {
-	durable.Engine
-	rowstore.Remover
-
-	rows []rowstore.Row
-}
-
-func (s scanner) ScanRows(context.Context) iter.Seq2[rowstore.Row, error] {
-	return func(yield func(rowstore.Row, error) bool) {
-		for _, row := range s.rows {
-			if !yield(row, nil) {
-				return
-			}
-		}
-	}
-}
-
-func TestAScannerNeedsNoListing(t *testing.T) {
-	t.Parallel()
-
-	s := newStore(2, 3, 1)
-	engine := scanner{Remover: s, rows: slices.Concat(s.rows["0000"], s.rows["0001"])}
-
-	allButSecond := func(row rowstore.Row) (bool, error) { return row.Seq != 2, nil }
-	assert.Equal(t, assert.Value(expiry.Run(t.Context(), engine, allButSecond)), 2)
-}

@@ -74,20 +74,3 @@ func (r *run) dropCopiesTogether(
 	}
 	return others
 }
-
-// byScan is for a store whose module is older than the core. It leaves the copies, which would take requests for each key.
-func (r *run) byScan(ctx context.Context, scanner rowstore.Scanner) {
-	r.scanning = true
-
-	finished := map[string]bool{}
-	for row, err := range scanner.ScanRows(ctx) {
-		r.end(enginecall.Error(ctx, op, nil, err))
-		if !r.goesOn(ctx) {
-			return
-		}
-		if !finished[row.Key] {
-			finished[row.Key] = r.take(ctx, row) == 0
-		}
-	}
-	r.flush(ctx)
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/store/bundled"
 	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
@@ -50,12 +51,8 @@ func newStore(keys, rows, width int) *store {
 var sorts = map[string]func(*store) durable.Engine{
 	"Surveyor":     func(s *store) durable.Engine { return s },
 	"bodyReplacer": func(s *store) durable.Engine { return replacer{s} },
-	"Pager": func(s *store) durable.Engine {
-		return struct {
-			durable.Engine
-			rowstore.Pager
-		}{s, s}
-	},
+	"unindexed":    func(s *store) durable.Engine { return unindexed{s} },
+	"concurrent":   func(s *store) durable.Engine { return concurrent{s} },
 	"KeyReader": func(s *store) durable.Engine {
 		return struct {
 			durable.Engine
@@ -64,6 +61,17 @@ var sorts = map[string]func(*store) durable.Engine{
 	},
 	"user": func(s *store) durable.Engine { return struct{ durable.Engine }{s} },
 }
+
+type unindexed struct{ *store }
+
+func (u unindexed) RowsIndexed(ctx context.Context) (bool, error) {
+	_, err := u.store.RowsIndexed(ctx)
+	return false, err
+}
+
+type concurrent struct{ *store }
+
+func (concurrent) Traits() bundled.Traits { return bundled.Traits{KeysAtOnce: 4} }
 
 func (s *store) heal() {
 	s.fault = func(string, ...string) error { return nil }

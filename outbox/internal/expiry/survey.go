@@ -5,6 +5,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/goferry/goferry/internal/store/rowstore"
 )
@@ -15,6 +16,7 @@ type survey struct {
 	pagedRun
 
 	surveyor rowstore.Surveyor
+	atOnce   int // The keys with old rows whose first pages are read concurrently. It is at least 1.
 }
 
 func (s survey) expireAll(ctx context.Context) {
@@ -51,34 +53,76 @@ func (s survey) expireInGroups(ctx context.Context, keys []string, size int) {
 		}
 		s.rowReads = 0
 
+		var narrow []rowstore.Row
 		var wide []string
-		visitEach(ctx, s.run, shuffled(oldest), func(ctx context.Context, row rowstore.Row) {
+		for _, row := range shuffled(oldest) {
 			if len(row.Body) == 0 {
 				wide = append(wide, row.Key)
-				return
+			} else {
+				narrow = append(narrow, row)
 			}
-			s.expireFromOldest(ctx, row)
-		})
+		}
+
+		visitEach(ctx, s.run, slices.Collect(slices.Chunk(narrow, s.atOnce)), s.expireFromOldest)
 		s.expireInGroups(ctx, wide, size/10)
 	}
 }
 
 func (s survey) expireAlone(ctx context.Context, key string) {
-	for _, oldest := range s.read(ctx, key, rowstore.Range{From: 1, To: math.MaxInt64, Limit: 1}) {
-		s.expireFromOldest(ctx, oldest)
+	s.expireFromOldest(ctx, s.read(ctx, key, rowstore.Range{From: 1, To: math.MaxInt64, Limit: 1}))
+}
+
+// start is the first page of a key whose oldest row is old.
+type start struct {
+	oldest rowstore.Row
+	limit  int
+
+	rows []rowstore.Row
+	err  error
+}
+
+// expireFromOldest expires keys whose oldest rows have been read, perhaps a thousand keys ago. If such a row is old, it
+// reads the key from its beginning again, because a key that has been deleted since can have new rows with lower numbers.
+func (s survey) expireFromOldest(ctx context.Context, oldest []rowstore.Row) {
+	var starts []start
+	for _, row := range oldest {
+		if s.isOld(row) {
+			starts = append(starts, start{oldest: row, limit: min(firstPage, 1+pageAfter(row))})
+		}
+	}
+
+	s.readStarts(ctx, starts)
+
+	for _, first := range starts {
+		if s.ended == nil && s.noteRead(ctx, first.oldest.Key, first.err) {
+			s.expireFrom(ctx, first)
+		}
 	}
 }
 
-// expireFromOldest expires a key whose oldest row has been read, perhaps a thousand keys ago. If that is old, it reads the
-// key from its beginning again, because a key that has been deleted since can have new rows with lower numbers.
-func (s survey) expireFromOldest(ctx context.Context, oldest rowstore.Row) {
-	if !s.isOld(oldest) {
-		return
-	}
+// readStarts fills starts. It reads the last one on the caller's goroutine, so one key needs no other.
+func (s survey) readStarts(ctx context.Context, starts []start) {
+	var reads sync.WaitGroup
+	defer reads.Wait()
 
-	limit := min(firstPage, 1+pageAfter(oldest))
-	rows := s.read(ctx, oldest.Key, rowstore.Range{From: 1, To: math.MaxInt64, Limit: limit})
-	full := len(rows) == limit
+	for i := range starts {
+		first := &starts[i]
+		read := func() {
+			wanted := rowstore.Range{From: 1, To: math.MaxInt64, Limit: first.limit}
+			first.rows, first.err = s.pager.PageRows(ctx, first.oldest.Key, wanted)
+		}
+
+		if i < len(starts)-1 {
+			reads.Go(read)
+		} else {
+			read()
+		}
+	}
+}
+
+func (s survey) expireFrom(ctx context.Context, first start) {
+	oldest, rows := first.oldest, first.rows
+	full := len(rows) == first.limit
 
 	if len(rows) > 0 && rows[0].Seq == oldest.Seq && rows[0].ID == oldest.ID && bytes.Equal(rows[0].Body, oldest.Body) {
 		if !s.add(ctx, rows[0]) { // The judge sees each row once.
