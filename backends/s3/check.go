@@ -1,0 +1,123 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/goferry/goferry/backends/s3/internal/bucket"
+	"github.com/goferry/goferry/backends/s3/internal/format"
+)
+
+// ErrUnsafe is the error of [Open] for a server that ignores the conditions of writes, and for a bucket in which a
+// lifecycle rule deletes the store's objects, or seems to have done so.
+var ErrUnsafe = errors.New("the bucket would lose inputs")
+
+const (
+	// wrongETag is well formed, and that of no object.
+	wrongETag = `"00000000000000000000000000000000"`
+
+	// absentName is an object that a server which obeys conditions never has.
+	absentName = "absent"
+)
+
+// check fails unless the store is safe to use. It creates the store, unless existing is set.
+func (d *DB) check(ctx context.Context, existing bool) error {
+	rule, expires, err := d.bucket.ExpiringRule(ctx)
+	if err != nil {
+		return err
+	}
+	if expires {
+		return d.expiresError(fmt.Sprintf("the lifecycle rule %.64q", rule))
+	}
+
+	// S3 calls an absent object forbidden unless the role may list the bucket. No new key could then be written.
+	_, err = d.bucket.Get(ctx, absentName, "", ignoreContent)
+	if err != nil {
+		return explainDenial(err, "s3:GetObject and s3:ListBucket")
+	}
+
+	declaration, err := d.declaration(ctx, existing)
+	if err != nil {
+		return err
+	}
+	if declaration.Expires {
+		return d.expiresError("a lifecycle rule")
+	}
+
+	err = d.checkConditions(ctx)
+	if existing && bucket.Status(err) == http.StatusForbidden { // The role only reads.
+		return nil
+	}
+	return explainDenial(err, "s3:PutObject")
+}
+
+func ignoreContent([]byte) error { return nil }
+
+func explainDenial(err error, permissions string) error {
+	if bucket.Status(err) == http.StatusForbidden {
+		return fmt.Errorf("check the credentials, and that they grant %s: %w", permissions, err)
+	}
+	return err
+}
+
+func (d *DB) expiresError(rule string) error {
+	return fmt.Errorf("%w: %s deletes objects under %q, and a key that has lost its object starts again from nothing: "+
+		"limit the rule to other prefixes", ErrUnsafe, rule, d.bucket.Prefix)
+}
+
+// declaration reads the object that declares the format, and first creates that if the store is new.
+//
+// It is written once and before all other objects, so a lifecycle rule deletes it first. Others without it are therefore
+// the sign of a rule that the server does not show.
+func (d *DB) declaration(ctx context.Context, existing bool) (bucket.Object, error) {
+	read := func() (bucket.Object, error) {
+		return d.bucket.Get(ctx, format.DeclarationName, "", format.CheckDeclaration)
+	}
+
+	declaration, err := read()
+	if err != nil || declaration.ETag != "" {
+		return declaration, err
+	}
+
+	others, next, err := d.bucket.List(ctx, format.KindsFolder, "")
+	if err != nil {
+		return bucket.Object{}, explainDenial(err, "s3:ListBucket")
+	}
+
+	isNew := len(others) == 0 && next == ""
+	if isNew && existing {
+		return bucket.Object{}, fmt.Errorf("there is no store under the prefix %q", d.bucket.Prefix)
+	}
+	if isNew {
+		err := d.bucket.Create(ctx, format.DeclarationName, []byte(format.Declaration))
+		if err != nil {
+			return bucket.Object{}, explainDenial(err, "s3:PutObject")
+		}
+	}
+
+	// If there are other objects, another process may just have created the store.
+	declaration, err = read()
+	if err == nil && declaration.ETag == "" {
+		err = fmt.Errorf("%w: the object %q is gone, so a lifecycle rule or an unfinished restore may have lost keys too: "+
+			"see docs/s3.md#if-objects-are-missing", ErrUnsafe, d.bucket.Prefix+format.DeclarationName)
+	}
+	return declaration, err
+}
+
+// checkConditions sends writes whose conditions are false. They have the stored bytes, so a server that takes them loses nothing.
+func (d *DB) checkConditions(ctx context.Context) error {
+	probes := []struct{ header, etag string }{{"If-None-Match", ""}, {"If-Match", wrongETag}}
+
+	for _, probe := range probes {
+		_, _, err := d.bucket.Put(ctx, format.DeclarationName, probe.etag, []byte(format.Declaration))
+		if err == nil {
+			return fmt.Errorf("%w: the server ignores the header %s of a write", ErrUnsafe, probe.header)
+		}
+		if !bucket.IsFalseCondition(err) {
+			return fmt.Errorf("a write with the header %s: %w", probe.header, err)
+		}
+	}
+	return nil
+}

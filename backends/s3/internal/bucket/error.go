@@ -1,0 +1,70 @@
+package bucket
+
+import (
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/goferry/goferry/backends"
+)
+
+var errNoETag = errors.New("the reply has no ETag")
+
+// Status returns that of the reply which has caused err, or 0 if none came.
+func Status(err error) int {
+	if reply, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
+		return reply.HTTPStatusCode()
+	}
+	return 0
+}
+
+// codeOf returns the name that the server has given to err, or "".
+func codeOf(err error) string {
+	if reply, ok := errors.AsType[smithy.APIError](err); ok {
+		return reply.ErrorCode()
+	}
+	return ""
+}
+
+// isAbsent needs the code, because a missing bucket or a proxy also answers with 404.
+func isAbsent(err error) bool { return codeOf(err) == "NoSuchKey" }
+
+// IsFalseCondition reports whether a conditional write was refused because of another. After 412 the condition is false,
+// and so it is if the object is absent. After 409 a concurrent request has interfered, and the condition may still hold.
+func IsFalseCondition(err error) bool {
+	status := Status(err)
+	return status == http.StatusPreconditionFailed || status == http.StatusConflict || isAbsent(err)
+}
+
+// isDefinite reports whether the server has turned a request down. Any other failure may follow its effect, or precede it.
+func isDefinite(err error) bool {
+	status := Status(err)
+	return status >= 300 && status < 500 && status != http.StatusRequestTimeout || status == http.StatusNotImplemented
+}
+
+func isTransient(err error) bool {
+	return !isDefinite(err) || Status(err) == http.StatusTooManyRequests || codeOf(err) == "RequestTimeout"
+}
+
+// isSlowDown leaves out 429, with which R2 limits the writes of one object. Fewer batches would not help that key.
+func isSlowDown(err error) bool {
+	return Status(err) == http.StatusServiceUnavailable && codeOf(err) == "SlowDown"
+}
+
+// Refused returns the error of a request that may succeed later, or nil if err is nil.
+func Refused(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &backends.Error{Class: backends.ErrRefused, Err: retryLater{err}}
+}
+
+// retryLater asks for a pause. That tells an outbox that the rows are not the cause, so it does not fall back on two
+// writes, which would go to the same object.
+type retryLater struct{ error }
+
+func (e retryLater) Unwrap() error             { return e.error }
+func (e retryLater) RetryAfter() time.Duration { return time.Millisecond }

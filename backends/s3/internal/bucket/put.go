@@ -1,0 +1,80 @@
+package bucket
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
+)
+
+// Put writes an object if it has this ETag or, for "", if it is absent. It returns the new ETag.
+//
+// unsure says that an attempt has failed which may have had an effect, or may still have one. A false condition then
+// proves nothing, because that attempt may be what has made it false.
+func (b *Bucket) Put(ctx context.Context, name, etag string, text []byte) (next string, unsure bool, err error) {
+	reply, err := send(ctx, b, func(ctx context.Context) (*sdk.PutObjectOutput, error) {
+		request := &sdk.PutObjectInput{Bucket: &b.Name, Key: b.key(name), Body: bytes.NewReader(text)}
+		if etag == "" {
+			request.IfNoneMatch = aws.String("*")
+		} else {
+			request.IfMatch = &etag
+		}
+
+		reply, err := b.Client.PutObject(ctx, request, ownRetries)
+		if err == nil && aws.ToString(reply.ETag) == "" {
+			err = errNoETag
+		}
+		if err != nil && !isDefinite(err) {
+			unsure = true
+		}
+		return reply, err
+	})
+	if err != nil {
+		return "", unsure, Refused(err)
+	}
+	return *reply.ETag, unsure, nil
+}
+
+// MaxInterferences bounds how often a write of a part is repeated because other requests for it have interfered.
+const MaxInterferences = 8
+
+// Create writes an object whose name determines its content, unless it exists.
+func (b *Bucket) Create(ctx context.Context, name string, text []byte) (err error) {
+	for range MaxInterferences {
+		_, _, err = b.Put(ctx, name, "", text)
+
+		switch Status(err) {
+		case http.StatusPreconditionFailed:
+			return nil
+		case http.StatusConflict: // The other request may have failed too.
+		default:
+			return err
+		}
+	}
+	return err
+}
+
+// Delete removes an object, unless it is absent. A delayed request may do that much later, so the name must never be used again.
+func (b *Bucket) Delete(ctx context.Context, name string) error {
+	err := b.sendDelete(ctx, sdk.DeleteObjectInput{Key: b.key(name)})
+	if isAbsent(err) {
+		return nil
+	}
+	return err
+}
+
+// DeleteIfMatch removes an object if it has this ETag. Some servers ignore that condition.
+func (b *Bucket) DeleteIfMatch(ctx context.Context, name, etag string) error {
+	return b.sendDelete(ctx, sdk.DeleteObjectInput{Key: b.key(name), IfMatch: &etag})
+}
+
+func (b *Bucket) sendDelete(ctx context.Context, request sdk.DeleteObjectInput) error {
+	request.Bucket = &b.Name
+
+	_, err := send(ctx, b, func(ctx context.Context) (*sdk.DeleteObjectOutput, error) {
+		return b.Client.DeleteObject(ctx, &request, ownRetries)
+	})
+	return Refused(err)
+}

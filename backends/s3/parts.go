@@ -1,0 +1,180 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/goferry/goferry/backends/s3/internal/bucket"
+	"github.com/goferry/goferry/backends/s3/internal/format"
+)
+
+// errMissing says that a part lacks what a head needs of it. That is damage only if the head is still current: see [reading].
+var errMissing = errors.New("it is missing or lacks rows, so duplicates cannot be found: see docs/s3.md#if-objects-are-missing")
+
+// segment is what the object of a segment has for some head.
+type segment struct {
+	rows []format.Row // Those that are not gone.
+	// hasGone says that the object also has rows that are gone.
+	hasGone bool
+	etag    string
+}
+
+func (o objects) readSegment(ctx context.Context, h *format.Head, p format.Part) (segment, error) {
+	name := o.names.Part(h.Life, p)
+
+	var rows []format.Row
+	object, err := o.bucket.Get(ctx, name, "", func(text []byte) (err error) {
+		rows, err = format.DecodeSegment(text)
+		return err
+	})
+	if err != nil {
+		return segment{}, err
+	}
+
+	stored := len(rows)
+	rows = slices.DeleteFunc(rows, func(r format.Row) bool { return h.Gone.Has(r.Seq) || !p.Rows.Has(r.Seq) })
+	if object.ETag == "" || int64(len(rows)) != h.Gone.Left(p.Rows) {
+		return segment{}, o.bucket.Unreadable(name, errMissing)
+	}
+	return segment{rows: rows, hasGone: len(rows) < stored, etag: object.ETag}, nil
+}
+
+// indexesOf returns the index of each part. It makes no request for those in the cache.
+func (o objects) indexesOf(ctx context.Context, h *format.Head, parts []format.Part) ([]*format.Index, error) {
+	indexes := make([]*format.Index, len(parts))
+
+	var uncached []int
+	for i, p := range parts {
+		indexes[i] = o.indexes.get(o.names.Part(h.Life, p))
+
+		// The index of a segment may have been made for a later head, from which more rows are gone.
+		if indexes[i] == nil || indexes[i].Len() < h.Gone.Left(p.Rows) {
+			uncached = append(uncached, i)
+		}
+	}
+
+	return indexes, bucket.Each(uncached, func(i int) (err error) {
+		indexes[i], err = o.readIndex(ctx, h, parts[i])
+		if err == nil {
+			o.rememberIndex(h.Life, parts[i], indexes[i])
+		}
+		return err
+	})
+}
+
+func (o objects) rememberIndex(life string, p format.Part, index *format.Index) {
+	o.indexes.put(o.names.Part(life, p), index, index.Memory())
+}
+
+func (o objects) readIndex(ctx context.Context, h *format.Head, p format.Part) (index *format.Index, err error) {
+	if p.Level == 0 {
+		s, err := o.readSegment(ctx, h, p)
+		return format.IndexOf(p, s.rows), err
+	}
+
+	name := o.names.Part(h.Life, p)
+	object, err := o.bucket.Get(ctx, name, "", func(text []byte) (err error) {
+		index, err = format.DecodeIndex(p, text)
+		return err
+	})
+	if err == nil && object.ETag == "" {
+		return nil, o.bucket.Unreadable(name, errMissing)
+	}
+	return index, err
+}
+
+// segmentsOf returns the segments of parts in their order, also those whose rows are all gone.
+func (o objects) segmentsOf(ctx context.Context, h *format.Head, parts ...format.Part) ([]format.Part, error) {
+	// Levels never rise, so the indexes come first.
+	joined := slices.IndexFunc(parts, func(p format.Part) bool { return p.Level == 0 })
+	if joined < 0 {
+		joined = len(parts)
+	}
+
+	indexes, err := o.indexesOf(ctx, h, parts[:joined])
+	if err != nil {
+		return nil, err
+	}
+
+	var segments []format.Part
+	for _, index := range indexes {
+		segments = append(segments, index.Segments...)
+	}
+	return append(segments, parts[joined:]...), nil
+}
+
+// rowsIn returns the wanted rows of the segments and of the tail, in that order.
+func (o objects) rowsIn(ctx context.Context, h *format.Head, segments []format.Part, wanted func(format.Row) bool) ([]format.Row, error) {
+	bySegment, err := bucket.Map(segments, func(p format.Part) ([]format.Row, error) {
+		s, err := o.readSegment(ctx, h, p)
+		return slices.DeleteFunc(s.rows, func(r format.Row) bool { return !wanted(r) }), err
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	rows := slices.Concat(bySegment...)
+	for _, r := range h.Tail {
+		if wanted(r) {
+			rows = append(rows, r)
+		}
+	}
+	return rows, nil
+}
+
+// seal moves the tail of d to a new segment, and joins parts into an index where that completes a level.
+func (o objects) seal(ctx context.Context, d *draft) error {
+	sealed := format.Part{Rows: format.Span{d.Tail[0].Seq, d.Tail[len(d.Tail)-1].Seq}}
+	sealed, err := o.storePart(ctx, d, sealed, format.EncodeSegment(d.Tail))
+	if err != nil {
+		return err
+	}
+
+	o.rememberIndex(d.Life, sealed, format.IndexOf(sealed, d.Tail))
+	d.Parts = append(slices.Clip(d.Parts), sealed)
+	d.Tail = nil
+
+	for level := range format.MaxLevel {
+		first := len(d.Parts) - format.FanOut
+		if first < 0 || d.Parts[first].Level != level {
+			break
+		}
+
+		index, err := o.join(ctx, d, d.Parts[first:])
+		if err != nil {
+			return err
+		}
+		d.Parts = append(slices.Clip(d.Parts[:first]), index)
+	}
+	return nil
+}
+
+// join stores the index that replaces parts, which are of one level.
+func (o objects) join(ctx context.Context, d *draft, parts []format.Part) (format.Part, error) {
+	indexes, err := o.indexesOf(ctx, &d.Head, parts)
+	if err != nil {
+		return format.Part{}, err
+	}
+	index := format.Join(indexes)
+
+	first, last := parts[0], parts[len(parts)-1]
+	joined := format.Part{Level: first.Level + 1, Rows: format.Span{first.Rows[0], last.Rows[1]}}
+	joined, err = o.storePart(ctx, d, joined, index.Encode())
+	if err != nil {
+		return format.Part{}, err
+	}
+
+	o.rememberIndex(d.Life, joined, index)
+	if first.Level > 0 {
+		d.loose = append(d.loose, parts...)
+	}
+	return joined, nil
+}
+
+// storePart completes p, and stores its object.
+func (o objects) storePart(ctx context.Context, d *draft, p format.Part, text []byte) (format.Part, error) {
+	p.Version, p.Hash = d.base.Version, format.HashOf(text)
+	d.loose = append(d.loose, p)
+	return p, o.bucket.Create(ctx, o.names.Part(d.Life, p), text)
+}

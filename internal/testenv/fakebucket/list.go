@@ -1,0 +1,122 @@
+package fakebucket
+
+import (
+	"encoding/xml"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// The callers of the methods in this file hold mu.
+
+const pageLen = 1000
+
+func xmlReply(page any) *http.Response {
+	text, err := xml.Marshal(page)
+	if err != nil {
+		panic(err)
+	}
+	return reply(http.StatusOK, text)
+}
+
+// namesFrom returns the names with prefix that are at least first, in order.
+func (b *Bucket) namesFrom(prefix, first string) (names []string) {
+	for name := range b.objects {
+		if strings.HasPrefix(name, prefix) && name >= first {
+			names = append(names, name)
+		}
+	}
+
+	slices.Sort(names)
+	return names
+}
+
+type listing struct {
+	XMLName               xml.Name `xml:"ListBucketResult"`
+	IsTruncated           bool
+	NextContinuationToken string `xml:",omitempty"`
+	Contents              []listedObject
+	CommonPrefixes        []listedFolder
+}
+
+type listedObject struct {
+	Key  string
+	Size int
+}
+
+type listedFolder struct{ Prefix string }
+
+func (b *Bucket) list(query url.Values) *http.Response {
+	prefix := query.Get("prefix")
+
+	var page listing
+	for _, name := range b.namesFrom(prefix, query.Get("continuation-token")) {
+		current, exists := b.objects[name].current()
+
+		first, _, isNested := strings.Cut(name[len(prefix):], "/")
+		folder := listedFolder{prefix + first + "/"}
+		isFolded := isNested && query.Get("delimiter") == "/"
+
+		switch {
+		case !exists || isFolded && slices.Contains(page.CommonPrefixes, folder):
+		case len(page.Contents)+len(page.CommonPrefixes) == pageLen:
+			page.IsTruncated, page.NextContinuationToken = true, name
+			return xmlReply(page)
+		case isFolded:
+			page.CommonPrefixes = append(page.CommonPrefixes, folder)
+		default:
+			page.Contents = append(page.Contents, listedObject{name, len(current.body)})
+		}
+	}
+	return xmlReply(page)
+}
+
+type versionListing struct {
+	XMLName       xml.Name `xml:"ListVersionsResult"`
+	IsTruncated   bool
+	NextKey       string          `xml:"NextKeyMarker,omitempty"`
+	NextVersion   string          `xml:"NextVersionIdMarker,omitempty"`
+	Versions      []listedVersion `xml:"Version"`
+	DeleteMarkers []listedVersion `xml:"DeleteMarker"`
+}
+
+type listedVersion struct {
+	Key      string
+	ID       string `xml:"VersionId"`
+	IsLatest bool
+}
+
+func (b *Bucket) listVersions(query url.Values) *http.Response {
+	afterKey, afterID := query.Get("key-marker"), query.Get("version-id-marker")
+
+	var page versionListing
+	var last listedVersion
+	for _, name := range b.namesFrom(query.Get("prefix"), afterKey) {
+		skipped := -1
+		if name == afterKey {
+			skipped = slices.IndexFunc(b.objects[name], func(v version) bool { return v.id == afterID })
+			if skipped < 0 {
+				return Refusal(http.StatusBadRequest, "InvalidArgument")
+			}
+		}
+
+		for i, v := range b.objects[name] {
+			listed := listedVersion{Key: name, ID: v.id, IsLatest: i == 0}
+
+			switch {
+			case i <= skipped:
+				continue
+			case len(page.Versions)+len(page.DeleteMarkers) == pageLen:
+				page.IsTruncated, page.NextKey, page.NextVersion = true, last.Key, last.ID
+				return xmlReply(page)
+			case v.isMarker:
+				page.DeleteMarkers = append(page.DeleteMarkers, listed)
+			default:
+				page.Versions = append(page.Versions, listed)
+			}
+			last = listed
+		}
+	}
+	return xmlReply(page)
+}
