@@ -14,6 +14,7 @@ updates:
       - /backends/etcd/etcdtest
       - /backends/mongodb
       - /backends/postgres
+      - /backends/s3
       - /backends/sheets
       - /backends/sqlite
       - /bench

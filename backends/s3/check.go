@@ -2,17 +2,18 @@ package s3
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
 	"github.com/goferry/goferry/backends/s3/internal/bucket"
 	"github.com/goferry/goferry/backends/s3/internal/format"
+	"github.com/goferry/goferry/failure"
 )
 
 // ErrUnsafe is the error of [Open] for a server that ignores the conditions of writes, and for a bucket in which a
-// lifecycle rule deletes the store's objects, or seems to have done so.
-var ErrUnsafe = errors.New("the bucket would lose inputs")
+// lifecycle rule deletes the store's objects, or seems to have done so. It is also the permanent cause of a read of a key,
+// if the server announces that it will delete that key's object.
+var ErrUnsafe = failure.New("the bucket would lose inputs")
 
 const (
 	// wrongETag is well formed, and that of no object.
@@ -111,11 +112,11 @@ func (d *DB) checkConditions(ctx context.Context) error {
 	probes := []struct{ header, etag string }{{"If-None-Match", ""}, {"If-Match", wrongETag}}
 
 	for _, probe := range probes {
-		_, _, err := d.bucket.Put(ctx, format.DeclarationName, probe.etag, []byte(format.Declaration))
+		err := d.bucket.Decide(ctx, format.DeclarationName, probe.etag, []byte(format.Declaration))
 		if err == nil {
 			return fmt.Errorf("%w: the server ignores the header %s of a write", ErrUnsafe, probe.header)
 		}
-		if !bucket.IsFalseCondition(err) {
+		if bucket.Status(err) != http.StatusPreconditionFailed {
 			return fmt.Errorf("a write with the header %s: %w", probe.header, err)
 		}
 	}

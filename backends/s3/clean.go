@@ -21,29 +21,20 @@ const (
 	probeName = "probe"
 )
 
-// Clean erases what the store no longer needs, in all kinds, and returns how many objects it has removed. No answer
-// depends on it. If erasure matters to you, run it daily, and after a Delete or an Expire that has failed.
+// Clean erases what the store no longer needs, in all kinds, and returns how many objects it has removed. If erasure matters
+// to you, run it daily, and after a Delete or an Expire that has failed. Also run it after a restore, which can leave pending
+// keys without the markers by which sweepers find them.
 //
 // A process that crashes between two requests can leave an object with rows that have since been deleted or expired. Clean
 // erases those. A deleted key also leaves a small object with its name. Clean removes that after an hour, but only on a server
-// that obeys the condition of a DELETE, as S3 does. In a versioned bucket, it erases the older versions of deleted keys.
+// that obeys the condition of a DELETE, as S3 does. In a versioned bucket, it erases the older versions of each key that has
+// been deleted, even if the key has been written again.
 //
 // It is safe to interrupt Clean, and to run it in several processes, beside the writers. It lists all objects of the store,
-// and reads the keys that are deleted, pending, or have more than 64 KiB of rows. If a key fails, the others go on, and the
-// error names the first few.
+// and reads each key. If a key is damaged or protected, the others go on, and the error names the first few.
 func (d *DB) Clean(ctx context.Context) (removed int, err error) {
-	kinds, err := d.kindsWithObjects(ctx)
-	if err != nil {
-		return 0, fmt.Errorf("s3: Clean: %w", err)
-	}
-
 	c := &cleaning{obeysConditions: sync.OnceValues(func() (bool, error) { return d.obeysConditionsOfRemoval(ctx) })}
-	for _, kind := range kinds {
-		err = c.cleanKind(ctx, engine{d, format.FolderOf(kind)})
-		if err != nil {
-			break
-		}
-	}
+	err = c.run(ctx, d)
 
 	err = errors.Join(append(c.failures, err)...)
 	if err != nil {
@@ -55,6 +46,7 @@ func (d *DB) Clean(ctx context.Context) (removed int, err error) {
 // cleaning is one call of [DB.Clean].
 type cleaning struct {
 	obeysConditions func() (bool, error)
+	versioned       bool // written once, before any key is visited
 
 	mu       sync.Mutex
 	removed  int     // guarded by mu
@@ -72,12 +64,31 @@ func (c *cleaning) note(removed int, err error) error {
 	c.removed += removed
 
 	// A denial may concern only the versions that an object lock protects.
-	concernsOneKey := bucket.IsUnreadable(err) || bucket.Status(err) == http.StatusForbidden
+	concernsOneKey := bucket.IsUnreadable(err) || bucket.Status(err) == http.StatusForbidden || errors.Is(err, bucket.ErrSuspended)
 	if !concernsOneKey {
 		return err
 	}
 	if len(c.failures) < maxReported {
 		c.failures = append(c.failures, err)
+	}
+	return nil
+}
+
+func (c *cleaning) run(ctx context.Context, d *DB) error {
+	kinds, err := d.kindsWithObjects(ctx)
+	if err != nil {
+		return err
+	}
+
+	c.versioned, err = d.bucket.IsVersioned(ctx, format.DeclarationName)
+	if err != nil {
+		return err
+	}
+
+	for _, kind := range kinds {
+		if err := c.cleanKind(ctx, engine{d, format.FolderOf(kind)}); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -97,33 +108,40 @@ func (c *cleaning) cleanKind(ctx context.Context, e engine) error {
 	return e.db.bucket.Walk(ctx, e.kind.Heads(), func(page []bucket.Listed) error {
 		return bucket.Each(page, func(object bucket.Listed) error {
 			_, isPlain := format.KeyOf(object.Name)
-			isHead := isPlain || format.IsHashed(object.Name)
-			if !isHead || format.SizeShowsRecord(object.Size) {
+			if !isPlain && !format.IsHashed(object.Name) {
 				return nil
 			}
-			return c.note(c.removeIfEmpty(ctx, e.named(object.Name)))
+			return c.note(c.cleanHead(ctx, e.named(object.Name)))
 		})
 	})
 }
 
-// removeIfEmpty finishes the deletion of a key.
-func (c *cleaning) removeIfEmpty(ctx context.Context, o objects) (removed int, err error) {
-	var h format.Head
+// cleanHead finishes the deletion of a key, and gives a pending one its marker. It bypasses the cache, which would not tell
+// the head's age by the server's clock, and would lose the heads of the busy keys.
+func (c *cleaning) cleanHead(ctx context.Context, o objects) (removed int, err error) {
+	h := new(head)
 	object, err := o.bucket.Get(ctx, o.names.Head(), "", func(text []byte) (err error) {
-		h, err = format.DecodeHead(text)
+		h.Head, err = format.DecodeHead(text)
 		return err
 	})
-	if err != nil || object.ETag == "" || !h.IsEmpty() {
+	if err != nil || object.ETag == "" {
 		return 0, err
 	}
 
-	// The history goes first, because only the head leads a later Clean to it.
-	if object.Versioned {
+	if h.Marker != 0 { // If the record has been settled meanwhile, the next listing removes the marker again.
+		if err := o.bucket.Create(ctx, o.names.Marker(h.marker()), nil); err != nil {
+			return 0, err
+		}
+	}
+
+	// The history goes before the head, because only the head leads a later Clean to it.
+	versioned := c.versioned || object.HasVersionID
+	if versioned && h.WasDeleted {
 		if err := o.eraseHistory(ctx); err != nil {
 			return 0, err
 		}
 	}
-	if object.Age <= emptyHeadsStay {
+	if !h.IsEmpty() || object.Age <= emptyHeadsStay {
 		return 0, nil
 	}
 
@@ -138,7 +156,7 @@ func (c *cleaning) removeIfEmpty(ctx context.Context, o objects) (removed int, e
 		return 0, nil
 	case err != nil:
 		return 0, err
-	case object.Versioned:
+	case versioned:
 		return 1, o.bucket.EraseHistory(ctx, o.names.Head())
 	}
 	return 1, nil

@@ -44,7 +44,7 @@ func (o objects) erasePart(ctx context.Context, h *format.Head, p format.Part) (
 		}
 
 		// An earlier removal may come between, and leave these rows.
-		_, _, err = o.bucket.Put(ctx, name, s.etag, format.EncodeSegment(s.rows))
+		_, _, err = o.bucket.Put(ctx, name, s.etag, format.EncodeSegment(p, s.rows))
 		if !bucket.IsFalseCondition(err) {
 			return err
 		}
@@ -52,23 +52,17 @@ func (o objects) erasePart(ctx context.Context, h *format.Head, p format.Part) (
 	return err
 }
 
-// partID tells the parts of one life apart.
-type partID struct {
-	version uint64
-	hash    string
-}
-
-// neededParts returns the parts of h and the segments of its indexes, if they have a row that is not gone.
-func (o objects) neededParts(ctx context.Context, h *head) (map[partID]format.Part, error) {
+// neededParts returns the parts of h and the segments of its indexes, by ID, if they have a row that is not gone.
+func (o objects) neededParts(ctx context.Context, h *head) (map[string]format.Part, error) {
 	segments, err := o.segmentsOf(ctx, &h.Head, h.Parts...)
 	if err != nil {
 		return nil, err
 	}
 
-	needed := map[partID]format.Part{}
+	needed := map[string]format.Part{}
 	for _, p := range slices.Concat(h.Parts, segments) {
 		if h.Gone.Left(p.Rows) > 0 {
-			needed[partID{p.Version, p.Hash}] = p
+			needed[p.ID] = p
 		}
 	}
 	return needed, nil
@@ -84,7 +78,7 @@ type loosePart struct {
 // otherwise leave a segment with the removed rows. If it fails, they stay until [DB.Clean].
 func (o objects) discardLoose(ctx context.Context, h *head, parts []loosePart) {
 	parts = slices.DeleteFunc(parts, func(p loosePart) bool {
-		isAdopted := p.life == h.Life && slices.Contains(h.Parts, p.Part)
+		isAdopted := slices.Contains(h.Parts, p.Part)
 		return isAdopted || !h.Outlives(format.Origin{Life: p.life, Version: p.Version})
 	})
 	if len(parts) == 0 {
@@ -97,8 +91,8 @@ func (o objects) discardLoose(ctx context.Context, h *head, parts []loosePart) {
 	}
 
 	_ = bucket.Each(parts, func(p loosePart) error {
-		_, isNeeded := needed[partID{p.Version, p.Hash}]
-		if isNeeded && p.life == h.Life {
+		_, isNeeded := needed[p.ID]
+		if isNeeded {
 			return nil
 		}
 		return o.bucket.Delete(ctx, o.names.Part(p.life, p.Part))
@@ -127,7 +121,7 @@ func (o objects) collect(ctx context.Context, listed []format.Child) (removed in
 		return 0, nil
 	}
 
-	h, needed, err := reading(ctx, o, func(h *head) (map[partID]format.Part, error) { return o.neededParts(ctx, h) })
+	h, needed, err := reading(ctx, o, func(h *head) (map[string]format.Part, error) { return o.neededParts(ctx, h) })
 	if err != nil {
 		return 0, err
 	}
@@ -137,13 +131,12 @@ func (o objects) collect(ctx context.Context, listed []format.Child) (removed in
 	var adoptable uint64 // The highest version of an unneeded object that a slow writer could still adopt.
 
 	for _, child := range listed {
-		isOfHead := child.Origin.Life == h.Life
-		part, isNeeded := needed[partID{child.Origin.Version, child.Hash}]
+		part, isNeeded := needed[child.ID]
 
 		switch {
-		case isOfHead && isNeeded:
+		case isNeeded:
 			live = append(live, part)
-		case isOfHead && child.Hash == "" && child.Origin.Version == h.Marker:
+		case child.ID == "" && child.Origin == h.marker():
 		case h.Outlives(child.Origin):
 			dead = append(dead, o.names.Child(child))
 		default:
@@ -184,9 +177,8 @@ func (o objects) eraseDeleted(ctx context.Context) error {
 		return err
 	}
 
-	// The reply to a write does not show that versioning was on and is now suspended, but that to a read does.
-	object, err := o.bucket.Get(ctx, o.names.Head(), "", ignoreContent)
-	if err != nil || !object.Versioned {
+	versioned, err := o.bucket.IsVersioned(ctx, o.names.Head())
+	if err != nil || !versioned {
 		return err
 	}
 	return o.eraseHistory(ctx)
@@ -196,7 +188,7 @@ func (o objects) eraseHistory(ctx context.Context) error {
 	for _, name := range []string{o.names.Parts(), o.names.Markers(), o.names.Head()} {
 		err := o.bucket.EraseHistory(ctx, name)
 		if err != nil {
-			return bucket.Refused(fmt.Errorf("the bucket is versioned, and erasing older versions needs "+
+			return bucket.Refused(fmt.Errorf("the bucket is versioned, and erasing older versions needs s3:GetBucketVersioning, "+
 				"s3:ListBucketVersions and s3:DeleteObjectVersion: %w", causeOf(err)))
 		}
 	}

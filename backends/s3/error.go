@@ -24,7 +24,7 @@ func checkSize(size int) error {
 
 func conflict() error { return &backends.Error{Class: backends.ErrConflict} }
 
-var errWrittenSince = errors.New("a reply was lost, and the key has been written since")
+var errWrittenSince = errors.New("a reply may have been lost, and the key has been written too often since to tell")
 
 // unknown returns err as the error of a write that may have had an effect. The result no longer has the class of err.
 func unknown(err error) error {

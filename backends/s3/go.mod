@@ -9,6 +9,7 @@ require (
 	github.com/goferry/goferry v0.0.0-20270109194910-5b8061483dd4
 	github.com/sourcegraph/conc v0.3.0
 	go.uber.org/goleak v1.3.0
+	pgregory.net/rapid v1.3.0
 )
 
 require (
@@ -22,7 +23,6 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/internal/presigned-url v1.14.27 // indirect
 	github.com/aws/aws-sdk-go-v2/service/internal/s3shared v1.21.9 // indirect
 	go.uber.org/multierr v1.11.0 // indirect
-	pgregory.net/rapid v1.3.0 // indirect
 )
 
 replace github.com/goferry/goferry => ../..

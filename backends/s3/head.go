@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/s3/internal/format"
 )
@@ -19,6 +20,9 @@ type head struct {
 }
 
 func (h *head) origin() format.Origin { return format.Origin{Life: h.Life, Version: h.Version} }
+
+// marker returns the origin of the marker that h needs. No object has that unless the record is pending or parked.
+func (h *head) marker() format.Origin { return format.Origin{Life: h.Life, Version: h.Marker} }
 
 func (h *head) record() durable.StoredRecord {
 	if h.Fence == 0 {
@@ -45,6 +49,8 @@ func (o objects) load(ctx context.Context) (*head, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case object.Expires: // The rule was hidden from Open, or has been added since.
+		return nil, &backends.Error{Class: backends.ErrRefused, Err: o.expiresError("a lifecycle rule")}
 	case object.ETag == "":
 		loaded = new(head)
 	case object.ETag == known.etag:

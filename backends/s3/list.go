@@ -47,8 +47,18 @@ func (e engine) Lag(ctx context.Context) (lag backends.Lag, err error) {
 	return lag, nil
 }
 
-// ListKeys implements rowstore.Surveyor. It reads only the heads whose names or sizes do not tell enough.
+// ListKeys implements rowstore.Surveyor. Only its last page can be empty, even if a thousand keys in a row are deleted.
 func (e engine) ListKeys(ctx context.Context, from string) (keys []string, next string, err error) {
+	for {
+		keys, from, err = e.listHeads(ctx, from)
+		if len(keys) > 0 || from == "" {
+			return keys, from, err
+		}
+	}
+}
+
+// listHeads returns the keys of one page of heads. It reads only those whose names or sizes do not tell enough.
+func (e engine) listHeads(ctx context.Context, from string) (keys []string, next string, err error) {
 	page, next, err := e.db.bucket.List(ctx, e.kind.Heads(), from)
 	if err != nil {
 		return nil, "", err
@@ -76,18 +86,6 @@ func (e engine) ListKeys(ctx context.Context, from string) (keys []string, next 
 		return nil, "", err
 	}
 	return slices.Concat(found...), next, nil
-}
-
-func (e engine) hasRecords(ctx context.Context) (found bool, err error) {
-	err = bucket.EachPage(func(from string) (string, error) {
-		keys, next, err := e.ListKeys(ctx, from)
-		found = len(keys) > 0
-		if found {
-			return "", nil
-		}
-		return next, err
-	})
-	return found, err
 }
 
 // markedKey is a key whose record is pending or parked.
@@ -129,7 +127,7 @@ func (o objects) checkMarkers(ctx context.Context, markers []format.Child) (mark
 
 	for _, marker := range markers {
 		switch {
-		case marker.Origin == format.Origin{Life: h.Life, Version: h.Marker}:
+		case marker.Origin == h.marker():
 			marked = []markedKey{{key: h.Key, hasKey: true, parked: h.Parked, since: time.UnixMilli(h.Since)}}
 		case h.Outlives(marker.Origin):
 			_ = o.bucket.Delete(ctx, o.names.Marker(marker.Origin)) // A role that only reads may list too.

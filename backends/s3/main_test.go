@@ -248,3 +248,14 @@ func rewrite(reply *http.Response, change func([]byte) []byte) {
 func denied() (*http.Response, error) {
 	return fakebucket.Refusal(http.StatusForbidden, "AccessDenied"), nil
 }
+
+// seen is a set that is safe for concurrent use.
+type seen struct{ names sync.Map }
+
+func newSeen() *seen { return new(seen) }
+
+// first adds name, and reports whether it is new.
+func (s *seen) first(name string) bool {
+	_, found := s.names.LoadOrStore(name, true)
+	return !found
+}

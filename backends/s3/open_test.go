@@ -126,6 +126,40 @@ func TestOpenReadsTheExpirationOfAnObjectIfTheRulesAreHidden(t *testing.T) {
 	}
 }
 
+func TestAKeyThatWillExpireIsRefused(t *testing.T) {
+	t.Parallel()
+	bucket, hasRule := newInstantFake(), true
+
+	engine := kindOn(func(r *http.Request) (*http.Response, error) {
+		reply := assert.Value(bucket.Do(r))
+		if hasRule && reply.StatusCode == http.StatusOK {
+			reply.Header.Set("X-Amz-Expiration", `expiry-date="Fri, 23 Dec 2033 00:00:00 GMT", rule-id="tidy"`)
+		}
+		return reply, nil
+	}, realSize)
+
+	commitTimes(t, engine, 1)
+	assert.ErrorIs(t, assert.Err(engine.Read(t.Context(), "k")), s3.ErrUnsafe)
+
+	hasRule = false
+	assert.NoError(t, assert.Err(engine.Read(t.Context(), "k")))
+}
+
+func TestOpenTakesNoInterferenceForAFalseCondition(t *testing.T) {
+	t.Parallel()
+	bucket, seen := newInstantFake(), newSeen()
+	bucket.SetFaults(fakebucket.Faults{IgnoresIfMatch: true})
+
+	err := tryOpen(t, func(r *http.Request) (*http.Response, error) {
+		if r.Header.Get("If-Match") != "" && seen.first("probe") {
+			return fakebucket.Refusal(http.StatusConflict, "ConditionalRequestConflict"), nil
+		}
+		return bucket.Do(r)
+	}, s3.Config{})
+
+	assert.ErrorIs(t, err, s3.ErrUnsafe)
+}
+
 func TestOpenNoticesThatItsFormatObjectIsGone(t *testing.T) {
 	t.Parallel()
 	bucket := newInstantFake()

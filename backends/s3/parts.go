@@ -2,6 +2,7 @@ package s3
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"slices"
 
@@ -25,7 +26,7 @@ func (o objects) readSegment(ctx context.Context, h *format.Head, p format.Part)
 
 	var rows []format.Row
 	object, err := o.bucket.Get(ctx, name, "", func(text []byte) (err error) {
-		rows, err = format.DecodeSegment(text)
+		rows, err = format.DecodeSegment(p, text)
 		return err
 	})
 	if err != nil {
@@ -40,16 +41,23 @@ func (o objects) readSegment(ctx context.Context, h *format.Head, p format.Part)
 	return segment{rows: rows, hasGone: len(rows) < stored, etag: object.ETag}, nil
 }
 
+// cachedIndex is the index of a part, in the cache.
+type cachedIndex struct {
+	*format.Index
+	// omitted are the rows of a segment that were gone when its index was made. It is of no use for a head that has one.
+	omitted format.Gone
+}
+
 // indexesOf returns the index of each part. It makes no request for those in the cache.
 func (o objects) indexesOf(ctx context.Context, h *format.Head, parts []format.Part) ([]*format.Index, error) {
 	indexes := make([]*format.Index, len(parts))
 
 	var uncached []int
 	for i, p := range parts {
-		indexes[i] = o.indexes.get(o.names.Part(h.Life, p))
-
-		// The index of a segment may have been made for a later head, from which more rows are gone.
-		if indexes[i] == nil || indexes[i].Len() < h.Gone.Left(p.Rows) {
+		cached := o.indexes.get(o.names.Part(h.Life, p))
+		if cached.Index != nil && h.Gone.Covers(cached.omitted) {
+			indexes[i] = cached.Index
+		} else {
 			uncached = append(uncached, i)
 		}
 	}
@@ -57,14 +65,18 @@ func (o objects) indexesOf(ctx context.Context, h *format.Head, parts []format.P
 	return indexes, bucket.Each(uncached, func(i int) (err error) {
 		indexes[i], err = o.readIndex(ctx, h, parts[i])
 		if err == nil {
-			o.rememberIndex(h.Life, parts[i], indexes[i])
+			o.rememberIndex(h, parts[i], indexes[i])
 		}
 		return err
 	})
 }
 
-func (o objects) rememberIndex(life string, p format.Part, index *format.Index) {
-	o.indexes.put(o.names.Part(life, p), index, index.Memory())
+func (o objects) rememberIndex(h *format.Head, p format.Part, index *format.Index) {
+	cached := cachedIndex{Index: index}
+	if p.Level == 0 {
+		cached.omitted = h.Gone.Within(p.Rows)
+	}
+	o.indexes.put(o.names.Part(h.Life, p), cached, index.Memory())
 }
 
 func (o objects) readIndex(ctx context.Context, h *format.Head, p format.Part) (index *format.Index, err error) {
@@ -125,13 +137,13 @@ func (o objects) rowsIn(ctx context.Context, h *format.Head, segments []format.P
 
 // seal moves the tail of d to a new segment, and joins parts into an index where that completes a level.
 func (o objects) seal(ctx context.Context, d *draft) error {
-	sealed := format.Part{Rows: format.Span{d.Tail[0].Seq, d.Tail[len(d.Tail)-1].Seq}}
-	sealed, err := o.storePart(ctx, d, sealed, format.EncodeSegment(d.Tail))
+	sealed := d.newPart(0, format.Span{d.Tail[0].Seq, d.Tail[len(d.Tail)-1].Seq})
+	err := o.bucket.Create(ctx, o.names.Part(d.Life, sealed), format.EncodeSegment(sealed, d.Tail))
 	if err != nil {
 		return err
 	}
 
-	o.rememberIndex(d.Life, sealed, format.IndexOf(sealed, d.Tail))
+	o.rememberIndex(&d.Head, sealed, format.IndexOf(sealed, d.Tail))
 	d.Parts = append(slices.Clip(d.Parts), sealed)
 	d.Tail = nil
 
@@ -159,22 +171,22 @@ func (o objects) join(ctx context.Context, d *draft, parts []format.Part) (forma
 	index := format.Join(indexes)
 
 	first, last := parts[0], parts[len(parts)-1]
-	joined := format.Part{Level: first.Level + 1, Rows: format.Span{first.Rows[0], last.Rows[1]}}
-	joined, err = o.storePart(ctx, d, joined, index.Encode())
+	joined := d.newPart(first.Level+1, format.Span{first.Rows[0], last.Rows[1]})
+	err = o.bucket.Create(ctx, o.names.Part(d.Life, joined), index.Encode(joined))
 	if err != nil {
 		return format.Part{}, err
 	}
 
-	o.rememberIndex(d.Life, joined, index)
+	o.rememberIndex(&d.Head, joined, index)
 	if first.Level > 0 {
 		d.loose = append(d.loose, parts...)
 	}
 	return joined, nil
 }
 
-// storePart completes p, and stores its object.
-func (o objects) storePart(ctx context.Context, d *draft, p format.Part, text []byte) (format.Part, error) {
-	p.Version, p.Hash = d.base.Version, format.HashOf(text)
+// newPart returns a part that the attempt is about to store.
+func (d *draft) newPart(level int, rows format.Span) format.Part {
+	p := format.Part{Version: d.base.Version, ID: rand.Text()[:16], Level: level, Rows: rows}
 	d.loose = append(d.loose, p)
-	return p, o.bucket.Create(ctx, o.names.Part(d.Life, p), text)
+	return p
 }

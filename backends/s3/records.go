@@ -155,8 +155,10 @@ func (e engine) Delete(ctx context.Context, key string, fence backends.Fence) er
 	o := e.of(key)
 
 	_, err := o.update(ctx, atFence(fence, func(d *draft) error {
-		allGone := d.Gone.With(format.Span{1, d.Last})
-		d.Head = format.Head{Header: format.Header{Life: d.Life, Version: d.Version, Stamp: d.Stamp, Last: d.Last, Gone: allGone}}
+		d.Head = format.Head{Header: format.Header{
+			Life: d.Life, Version: d.Version, Stamps: d.Stamps, WasDeleted: true,
+			Last: d.Last, Gone: d.Gone.With(format.Span{1, d.Last}),
+		}}
 		return nil
 	}))
 	if err != nil {

@@ -84,7 +84,7 @@ type DB struct {
 
 	// The caches are by the name of an object.
 	heads   *cache[*head]
-	indexes *cache[*format.Index]
+	indexes *cache[cachedIndex]
 	turns   *cache[time.Time] // When this process may begin its next batch of the head's key.
 }
 
@@ -125,7 +125,7 @@ func newDB(client *sdk.Client, bucketName string, config Config) (*DB, error) {
 		segmentBytes: segmentBytes,
 		writer:       rand.Text()[:6],
 		heads:        newCache[*head](headCacheBytes),
-		indexes:      newCache[*format.Index](config.CacheBytes),
+		indexes:      newCache[cachedIndex](config.CacheBytes),
 		turns:        newCache[time.Time](turnCacheBytes),
 	}, nil
 }
@@ -146,11 +146,11 @@ func (d *DB) Kinds(ctx context.Context) ([]string, error) {
 
 	var kinds []string
 	for _, kind := range all {
-		found, err := engine{d, format.FolderOf(kind)}.hasRecords(ctx)
+		keys, _, err := engine{d, format.FolderOf(kind)}.ListKeys(ctx, "")
 		if err != nil {
 			return nil, err
 		}
-		if found {
+		if len(keys) > 0 {
 			kinds = append(kinds, kind)
 		}
 	}

@@ -8,14 +8,17 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/s3/internal/bucket"
 	"github.com/goferry/goferry/backends/s3/internal/format"
 	"github.com/goferry/goferry/schedule"
 )
 
-// maxAttempts bounds the writes of one update. Only one that keeps the fence can lose more than a few times.
-const maxAttempts = 100
+const (
+	// maxAttempts bounds the writes of one update. Only one that keeps the fence can lose more than a few times.
+	maxAttempts = 100
+	// rememberedStamps is how many writes a head has the stamps of. A busy key on S3 takes over three seconds for them.
+	rememberedStamps = 32
+)
 
 var (
 	// errUnchanged ends an update that has nothing to write.
@@ -39,7 +42,7 @@ type draft struct {
 func draftOn(base *head) *draft {
 	d := &draft{Head: base.Head, base: base}
 	d.Version++
-	d.Stamp = rand.Text()[:12]
+	d.Stamps = append([]string{rand.Text()[:12]}, base.Stamps[:min(len(base.Stamps), rememberedStamps-1)]...)
 	if base.etag == "" {
 		d.Life = rand.Text()[:16]
 	}
@@ -53,14 +56,15 @@ func draftOn(base *head) *draft {
 //     the head and applies the change again.
 //   - An expiry writes the head without changing its fence. A commit that loses to one must not conflict. So after a false
 //     condition too the change gets the new head, and compares the fence itself.
-//   - A request whose reply is lost is sent again, and fails if the first copy has landed. So after a false condition the
-//     update looks for its own write. If the head does not show that, the write may still have landed and been replaced,
-//     and the outcome of any failure is unknown.
+//   - A request whose reply is lost is sent again, by us or by a proxy, and fails if the first copy has landed. So after a
+//     false condition the update looks for its stamp in the head. If the head no longer has the stamps of that time, the
+//     outcome of any failure is unknown.
 type update struct {
 	objects
 	change func(*draft) error
 
 	latest *head // The newest head that the update has seen or written.
+	landed *head // The head that it has written, or nil.
 	sent   []sentHead
 	loose  []loosePart
 }
@@ -68,12 +72,13 @@ type update struct {
 // sentHead is a write of the head that has failed.
 type sentHead struct {
 	*draft
-	unsure bool // It may have landed, or may still land.
+	unsure  bool // See [bucket.Bucket.Put].
+	inDoubt bool // It may have landed, or may still land.
 }
 
 // updated is the result of an [update].
 type updated struct {
-	// head has the change. It may have later changes too.
+	// head is the one that the update has written, or else the one that needed no change.
 	*head
 	// unproved says that the change has found nothing left to do, after a write of its own that may have landed.
 	unproved bool
@@ -85,10 +90,10 @@ func (o objects) update(ctx context.Context, change func(*draft) error) (updated
 	err := u.run(ctx)
 	u.discardLoose(ctx, u.latest, u.loose)
 
-	inDoubt := slices.ContainsFunc(u.sent, func(sent sentHead) bool { return sent.unsure })
+	inDoubt := slices.ContainsFunc(u.sent, func(sent sentHead) bool { return sent.inDoubt })
 	switch {
 	case err == nil:
-		return updated{head: u.latest}, nil
+		return updated{head: u.landed}, nil
 	case errors.Is(err, errUnchanged):
 		return updated{head: u.latest, unproved: inDoubt}, nil
 	case inDoubt:
@@ -108,8 +113,8 @@ func (u *update) run(ctx context.Context) error {
 
 	var lacking *head
 	for range maxAttempts {
-		landed, err := u.reload(ctx)
-		if landed || err != nil {
+		err := u.reload(ctx)
+		if err != nil || u.landed != nil {
 			return err
 		}
 
@@ -129,31 +134,42 @@ func (u *update) run(ctx context.Context) error {
 	return bucket.Refused(errOvertaken)
 }
 
-// reload reads the head, and reports whether that proves a write of u to have landed.
-func (u *update) reload(ctx context.Context) (landed bool, err error) {
+// reload reads the head, and learns from it what has become of the failed writes.
+func (u *update) reload(ctx context.Context) error {
 	h, err := u.load(ctx)
 	if err != nil {
-		return false, err
+		return err
 	}
 	u.latest = h
 
-	for _, sent := range u.sent {
-		hasNewFence := sent.Fence != 0 && sent.Fence != sent.base.Fence
-		if h.Stamp == sent.Stamp || hasNewFence && h.Fence == sent.Fence {
-			u.removeClearedMarker(ctx, sent.draft)
-			return true, nil
-		}
-	}
+	for i := range u.sent {
+		sent := &u.sent[i]
 
-	// An unchanged fence proves that a commit has not landed, unless that fence is zero. The key may have been created
-	// and deleted since, and the commit must not create it a second time.
-	for _, sent := range u.sent {
-		createsRecord := sent.base.Fence == 0 && sent.Fence != 0
-		if sent.unsure && createsRecord && h.etag != sent.base.etag {
-			return false, &backends.Error{Class: backends.ErrUnknown, Err: errWrittenSince}
+		switch {
+		case slices.Contains(h.Stamps, sent.Stamp()):
+			u.noteLanded(ctx, sent.draft, &head{Head: sent.Head})
+			return nil
+		case h.Stamp() == sent.base.Stamp(): // It has not landed, but a delayed copy still can.
+			sent.inDoubt = sent.unsure
+		case h.hasStampsSince(sent.base):
+			sent.inDoubt = false
+		case sent.base.Fence == 0 && sent.Fence != 0:
+			// The key may have been created and deleted since. Its fence is then zero again, and would allow a second creation.
+			sent.inDoubt = true
+			return conflict()
+		default:
+			sent.inDoubt = true
 		}
 	}
-	return false, nil
+	return nil
+}
+
+// hasStampsSince reports whether h has the stamps of all writes after earlier.
+func (h *head) hasStampsSince(earlier *head) bool {
+	if earlier.etag == "" {
+		return uint64(len(h.Stamps)) == h.Version
+	}
+	return slices.Contains(h.Stamps, earlier.Stamp())
 }
 
 // attempt applies the change to the latest head, and writes the result.
@@ -186,11 +202,11 @@ func (u *update) attempt(ctx context.Context) error {
 
 	unsure, err := u.write(ctx, d)
 	if err != nil {
-		u.sent = append(u.sent, sentHead{d, unsure})
+		u.sent = append(u.sent, sentHead{draft: d, unsure: unsure, inDoubt: unsure || errors.Is(err, errOvertaken)})
 		return err
 	}
 
-	u.removeClearedMarker(ctx, d)
+	u.noteLanded(ctx, d, u.latest)
 	return nil
 }
 
@@ -198,7 +214,7 @@ func (u *update) attempt(ctx context.Context) error {
 func (u *update) write(ctx context.Context, d *draft) (unsure bool, err error) {
 	text := d.Encode()
 
-	etag, unsure, err := u.bucket.Put(ctx, u.names.Head(), d.base.etag, text)
+	written, unsure, err := u.bucket.Put(ctx, u.names.Head(), d.base.etag, text)
 	if bucket.IsFalseCondition(err) {
 		return unsure, errOvertaken
 	}
@@ -206,14 +222,18 @@ func (u *update) write(ctx context.Context, d *draft) (unsure bool, err error) {
 		return unsure, err
 	}
 
-	u.latest = &head{Head: d.Head, etag: etag, writtenAt: time.Now()}
-	u.remember(u.latest, len(text))
+	u.latest = &head{Head: d.Head, etag: written.ETag, writtenAt: time.Now()}
+	if !written.Expires { // Otherwise the next read must get the header, which a reply of "not modified" lacks.
+		u.remember(u.latest, len(text))
+	}
 	return unsure, nil
 }
 
-// removeClearedMarker follows the write of d. If it fails, the next listing of pending keys removes the marker.
-func (u *update) removeClearedMarker(ctx context.Context, d *draft) {
+// noteLanded ends the update, whose draft d has become h.
+func (u *update) noteLanded(ctx context.Context, d *draft, h *head) {
+	u.landed = h
+
 	if d.base.Marker != 0 && d.Marker == 0 {
-		_ = u.bucket.Delete(ctx, u.names.Marker(format.Origin{Life: d.Life, Version: d.base.Marker}))
+		_ = u.bucket.Delete(ctx, u.names.Marker(d.base.marker())) // If that fails, the next listing removes the marker.
 	}
 }

@@ -3,9 +3,13 @@ module github.com/goferry/goferry/cmd/ferryctl
 go 1.26.0
 
 require (
+	github.com/aws/aws-sdk-go-v2 v1.52.2
+	github.com/aws/aws-sdk-go-v2/config v1.33.26
+	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.10
 	github.com/goferry/goferry v0.0.0-20270109194910-5b8061483dd4
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270105154400-cd9c35bcc135
 	github.com/goferry/goferry/backends/postgres v0.0.0-20270109191644-13c1ee45447b
+	github.com/goferry/goferry/backends/s3 v1.999.0-local
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20270108152339-4d4b4f2a208d
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
@@ -19,6 +23,21 @@ require (
 )
 
 require (
+	github.com/aws/aws-sdk-go-v2/aws/protocol/eventstream v1.8.7 // indirect
+	github.com/aws/aws-sdk-go-v2/credentials v1.21.7 // indirect
+	github.com/aws/aws-sdk-go-v2/feature/ec2/imds v1.20.12 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/configsources v1.5.27 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/endpoints/v2 v2.8.27 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/v4a v1.5.27 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/accept-encoding v1.13.37 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/checksum v1.11.28 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/presigned-url v1.14.27 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/s3shared v1.21.9 // indirect
+	github.com/aws/aws-sdk-go-v2/service/signin v1.14.3 // indirect
+	github.com/aws/aws-sdk-go-v2/service/sso v1.39.8 // indirect
+	github.com/aws/aws-sdk-go-v2/service/ssooidc v1.44.8 // indirect
+	github.com/aws/aws-sdk-go-v2/service/sts v1.54.0 // indirect
+	github.com/aws/smithy-go v1.35.1 // indirect
 	github.com/klauspost/compress v1.20.3 // indirect
 	github.com/xdg-go/scram v1.4.0 // indirect
 	github.com/xdg-go/stringprep v1.0.4 // indirect
@@ -64,6 +83,7 @@ replace (
 	github.com/goferry/goferry => ../..
 	github.com/goferry/goferry/backends/etcd => ../../backends/etcd
 	github.com/goferry/goferry/backends/postgres => ../../backends/postgres
+	github.com/goferry/goferry/backends/s3 => ../../backends/s3
 	github.com/goferry/goferry/backends/sqlite => ../../backends/sqlite
 )
 

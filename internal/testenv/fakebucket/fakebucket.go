@@ -172,6 +172,9 @@ func (b *Bucket) arrive(r *http.Request) *http.Response {
 	case query.Has("lifecycle"):
 		b.counts.Get++
 		return b.showLifecycle()
+	case query.Has("versioning"):
+		b.counts.Get++
+		return b.showVersioning()
 	case query.Has("versions"):
 		b.counts.List++
 		return b.listVersions(query)

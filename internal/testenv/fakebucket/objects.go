@@ -85,6 +85,11 @@ func (b *Bucket) Restore(objects map[string][]byte) {
 
 // The callers of the methods below hold mu.
 
+func (b *Bucket) showVersioning() *http.Response {
+	status := map[Versioning]string{Enabled: "<Status>Enabled</Status>", Suspended: "<Status>Suspended</Status>"}[b.versioning]
+	return reply(http.StatusOK, []byte("<VersioningConfiguration>"+status+"</VersioningConfiguration>"))
+}
+
 func (b *Bucket) get(r *http.Request) *http.Response {
 	current, exists := b.objects[NameOf(r)].current()
 	switch {
@@ -97,7 +102,7 @@ func (b *Bucket) get(r *http.Request) *http.Response {
 	found := reply(http.StatusOK, current.body)
 	found.Header.Set("ETag", current.etag)
 	found.Header.Set("Last-Modified", current.writtenAt.UTC().Format(http.TimeFormat))
-	if b.versioning != Unversioned {
+	if current.id != nullVersion { // As MinIO does.
 		found.Header.Set("X-Amz-Version-Id", current.id)
 	}
 	return found

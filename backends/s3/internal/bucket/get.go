@@ -26,8 +26,8 @@ type Object struct {
 	Age time.Duration
 	// Expires says that a lifecycle rule will delete it.
 	Expires bool
-	// Versioned says that the bucket may keep what the object had before.
-	Versioned bool
+	// HasVersionID says that the bucket is versioned. It can be false there, for what was written while versioning was off.
+	HasVersionID bool
 }
 
 // ErrDamaged is the permanent cause if an object is not what the store has written.
@@ -99,11 +99,10 @@ func (b *Bucket) download(ctx context.Context, name, known string) (Object, []by
 	}
 
 	object := Object{
-		ETag: aws.ToString(reply.ETag),
-		Size: len(text),
-		// A directory bucket always has this header, with the value NotImplemented.
-		Expires:   strings.Contains(aws.ToString(reply.Expiration), "expiry-date"),
-		Versioned: aws.ToString(reply.VersionId) != "",
+		ETag:         aws.ToString(reply.ETag),
+		Size:         len(text),
+		Expires:      expires(reply.Expiration),
+		HasVersionID: aws.ToString(reply.VersionId) != "",
 	}
 	if object.ETag == "" {
 		return Object{}, nil, errNoETag
@@ -115,3 +114,6 @@ func (b *Bucket) download(ctx context.Context, name, known string) (Object, []by
 	}
 	return object, text, nil
 }
+
+// expires interprets the header x-amz-expiration. A directory bucket always sends it, with the value NotImplemented.
+func expires(header *string) bool { return strings.Contains(aws.ToString(header), "expiry-date") }

@@ -9,11 +9,11 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-// Put writes an object if it has this ETag or, for "", if it is absent. It returns the new ETag.
+// Put writes an object if it has this ETag or, for "", if it is absent. The result has only the new ETag and Expires.
 //
 // unsure says that an attempt has failed which may have had an effect, or may still have one. A false condition then
 // proves nothing, because that attempt may be what has made it false.
-func (b *Bucket) Put(ctx context.Context, name, etag string, text []byte) (next string, unsure bool, err error) {
+func (b *Bucket) Put(ctx context.Context, name, etag string, text []byte) (written Object, unsure bool, err error) {
 	reply, err := send(ctx, b, func(ctx context.Context) (*sdk.PutObjectOutput, error) {
 		request := &sdk.PutObjectInput{Bucket: &b.Name, Key: b.key(name), Body: bytes.NewReader(text)}
 		if etag == "" {
@@ -32,26 +32,30 @@ func (b *Bucket) Put(ctx context.Context, name, etag string, text []byte) (next 
 		return reply, err
 	})
 	if err != nil {
-		return "", unsure, Refused(err)
+		return Object{}, unsure, Refused(err)
 	}
-	return *reply.ETag, unsure, nil
+	return Object{ETag: *reply.ETag, Expires: expires(reply.Expiration)}, unsure, nil
 }
 
-// MaxInterferences bounds how often a write of a part is repeated because other requests for it have interfered.
+// MaxInterferences bounds how often a write is repeated because other requests for its object have interfered.
 const MaxInterferences = 8
 
-// Create writes an object whose name determines its content, unless it exists.
-func (b *Bucket) Create(ctx context.Context, name string, text []byte) (err error) {
+// Decide is [Bucket.Put], but repeats the write after 409, which leaves open whether its condition holds.
+func (b *Bucket) Decide(ctx context.Context, name, etag string, text []byte) (err error) {
 	for range MaxInterferences {
-		_, _, err = b.Put(ctx, name, "", text)
-
-		switch Status(err) {
-		case http.StatusPreconditionFailed:
-			return nil
-		case http.StatusConflict: // The other request may have failed too.
-		default:
-			return err
+		_, _, err = b.Put(ctx, name, etag, text)
+		if Status(err) != http.StatusConflict {
+			break
 		}
+	}
+	return err
+}
+
+// Create writes an object whose name determines its content, unless it exists.
+func (b *Bucket) Create(ctx context.Context, name string, text []byte) error {
+	err := b.Decide(ctx, name, "", text)
+	if Status(err) == http.StatusPreconditionFailed {
+		return nil
 	}
 	return err
 }

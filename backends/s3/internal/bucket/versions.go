@@ -2,12 +2,14 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
 // version is an entry in the history of an object.
@@ -15,6 +17,32 @@ type version struct{ key, id string }
 
 // unversioned is the ID of what is written while versioning is suspended. The next such write takes the same ID.
 const unversioned = "null"
+
+// ErrSuspended says that a version with the ID null has stayed. A concurrent write could take that ID, and would be
+// destroyed in its place.
+var ErrSuspended = errors.New(`a version "null" can be erased only while versioning is enabled`)
+
+// IsVersioned reports whether the bucket keeps older versions, or has done so. If the server refuses to say, it asks whether
+// the object witness has a version.
+func (b *Bucket) IsVersioned(ctx context.Context, witness string) (bool, error) {
+	status, err := b.versioning(ctx)
+	if err == nil || isTransient(err) {
+		return status != "", err
+	}
+
+	object, err := b.Get(ctx, witness, "", func([]byte) error { return nil })
+	return object.HasVersionID, err
+}
+
+func (b *Bucket) versioning(ctx context.Context) (types.BucketVersioningStatus, error) {
+	reply, err := send(ctx, b, func(ctx context.Context) (*sdk.GetBucketVersioningOutput, error) {
+		return b.Client.GetBucketVersioning(ctx, &sdk.GetBucketVersioningInput{Bucket: &b.Name}, ownRetries)
+	})
+	if err != nil {
+		return "", Refused(err)
+	}
+	return reply.Status, nil
+}
 
 // EraseHistory removes the older versions of an object or, if name ends in a slash, of all objects in that folder. It
 // also removes the traces of deleted ones. It never changes what a read returns, so it is safe beside writers.
@@ -89,6 +117,16 @@ func (b *Bucket) listVersions(ctx context.Context, request sdk.ListObjectVersion
 func (b *Bucket) deleteVersion(ctx context.Context, v version) error {
 	if v.id == "" { // The request would delete the current object.
 		return Refused(errCutListing)
+	}
+
+	if v.id == unversioned {
+		status, err := b.versioning(ctx)
+		if err != nil {
+			return err
+		}
+		if status != types.BucketVersioningStatusEnabled {
+			return Refused(ErrSuspended)
+		}
 	}
 
 	err := b.sendDelete(ctx, sdk.DeleteObjectInput{Key: &v.key, VersionId: &v.id})

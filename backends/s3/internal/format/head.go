@@ -22,8 +22,11 @@ type Header struct {
 	Life string `json:"life"`
 	// Version counts the writes of this life.
 	Version uint64 `json:"version"`
-	// Stamp is random for each write. It tells a writer that a head is its own, and keeps an ETag from coming back.
-	Stamp string `json:"stamp"`
+	// Stamps has a random text for each of the latest writes, the newest first and without a gap. It tells a writer
+	// whether its own has landed, and keeps an ETag from coming back.
+	Stamps []string `json:"stamps"`
+	// WasDeleted says that the key has had a record that was deleted. A versioned bucket may still have copies of that.
+	WasDeleted bool `json:"wasDeleted,omitzero"`
 	// Fence is random, and changes only with the record. It is zero if the key has none.
 	Fence backends.Fence `json:"fence,string,omitzero"`
 
@@ -42,6 +45,14 @@ type Header struct {
 
 	// Writers are the processes that have made the latest commits, the newest first. They are only a hint.
 	Writers []string `json:"writers,omitempty"`
+}
+
+// Stamp returns that of the write which has made h, or "" if there was none.
+func (h *Head) Stamp() string {
+	if len(h.Stamps) == 0 {
+		return ""
+	}
+	return h.Stamps[0]
 }
 
 // IsEmpty reports whether h has neither a record nor a row.

@@ -3,7 +3,6 @@ package format
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"iter"
 	"slices"
@@ -16,25 +15,22 @@ const (
 	MaxLevel = 2
 )
 
-// Part refers to a segment, whose level is 0, or to an index.
+// Part refers to a segment, whose level is 0, or to an index. An index never changes, and a segment only loses rows that
+// are gone.
 type Part struct {
 	// Version is that of the head from which the part was made.
 	Version uint64 `json:"version"`
-	// Hash is [HashOf] the part's first content. An index never changes, and a segment only loses rows that are gone.
-	Hash  string `json:"hash"`
+	// ID is random, so no name of a part comes back, not even after a restore. The object's header repeats it.
+	ID    string `json:"id"`
 	Level int    `json:"level,omitzero"`
 	Rows  Span   `json:"rows"`
 }
 
-// HashOf returns the first 16 bytes of the SHA-256 of an object, in hexadecimal.
-func HashOf(object []byte) string {
-	sum := sha256.Sum256(object)
-	return hex.EncodeToString(sum[:16])
-}
+var errOtherPart = errors.New("it has the content of another object")
 
 // Index says which of some segments may have an ID. It is never modified.
 //
-// The header of its object has the segments, and its one field has the entries in big-endian order.
+// The header of its object has its ID and the segments, and its one field has the entries in big-endian order.
 type Index struct {
 	Segments []Part
 	// entries ascend. Each has the [Digest] of an ID, and in its lowest byte a position in Segments.
@@ -42,6 +38,7 @@ type Index struct {
 }
 
 type indexHeader struct {
+	ID       string `json:"id"`
 	Segments []Part `json:"segments"`
 }
 
@@ -85,9 +82,6 @@ func Join(indexes []*Index) *Index {
 	return joined
 }
 
-// Len returns the number of rows that x knows.
-func (x *Index) Len() int64 { return int64(len(x.entries)) }
-
 // Memory returns about how many bytes x takes.
 func (x *Index) Memory() int { return entrySize*cap(x.entries) + 100*len(x.Segments) }
 
@@ -103,11 +97,11 @@ func (x *Index) Candidates(digest Digest) iter.Seq[Part] {
 	}
 }
 
-// Encode returns the object of x.
-func (x *Index) Encode() []byte {
+// Encode returns the object of p, whose content is x.
+func (x *Index) Encode(p Part) []byte {
 	size := entrySize * len(x.entries)
 
-	text := binary.AppendUvarint(beginFrame("index", indexHeader{x.Segments}, size), uint64(size))
+	text := binary.AppendUvarint(beginFrame("index", indexHeader{p.ID, x.Segments}, size), uint64(size))
 	for _, entry := range x.entries {
 		text = binary.BigEndian.AppendUint64(text, entry)
 	}
@@ -121,8 +115,8 @@ func DecodeIndex(p Part, text []byte) (*Index, error) {
 	if err := unframe(text, "index", &header, &encoded); err != nil {
 		return nil, err
 	}
-	if HashOf(text) != p.Hash {
-		return nil, errors.New("it has the content of another object")
+	if header.ID != p.ID {
+		return nil, errOtherPart
 	}
 
 	entries := make([]uint64, len(encoded)/entrySize)

@@ -13,7 +13,7 @@ import (
 //	format                                     the declaration
 //	kinds/KIND/heads/NAME                      the head of a key
 //	kinds/KIND/pending/NAME/LIFE-VERSION       a marker, which is empty
-//	kinds/KIND/parts/NAME/LIFE-VERSION-HASH    a segment or an index
+//	kinds/KIND/parts/NAME/LIFE-VERSION-ID      a segment or an index
 const (
 	// DeclarationName is the object that says which format the others have.
 	DeclarationName = "format"
@@ -63,15 +63,15 @@ func (k Key) Marker(origin Origin) string { return k.Markers() + origin.String()
 
 // Part returns the name of a part of the head with this life.
 func (k Key) Part(life string, p Part) string {
-	return k.Parts() + Origin{life, p.Version}.String() + "-" + p.Hash
+	return k.Parts() + Origin{life, p.Version}.String() + "-" + p.ID
 }
 
 // Child returns the name of a marker or a part of the key.
 func (k Key) Child(c Child) string {
-	if c.Hash == "" {
+	if c.ID == "" {
 		return k.Marker(c.Origin)
 	}
-	return k.Part(c.Origin.Life, Part{Version: c.Origin.Version, Hash: c.Hash})
+	return k.Part(c.Origin.Life, Part{Version: c.Origin.Version, ID: c.ID})
 }
 
 // Origin is the head from which a marker or a part was made. Only a write that replaces this very head can adopt it.
@@ -82,13 +82,13 @@ type Origin struct {
 
 func (o Origin) String() string { return o.Life + "-" + strconv.FormatUint(o.Version, 10) }
 
-var childName = regexp.MustCompile(`^([\w!-]+)/([A-Z2-7]+)-([1-9]\d*)(?:-([0-9a-f]+))?$`)
+var childName = regexp.MustCompile(`^([\w!-]+)/([A-Z2-7]+)-([1-9]\d*)(?:-([A-Z2-7]+))?$`)
 
 // Child is a marker or a part, as its name describes it.
 type Child struct {
 	Name   string // of its key
 	Origin Origin
-	Hash   string // empty for a marker
+	ID     string // empty for a marker
 }
 
 // ChildOf parses a name in the folder of a kind's markers or parts. It fails for an object of another program.
@@ -99,7 +99,7 @@ func ChildOf(name string) (child Child, ok bool) {
 	}
 
 	version, err := strconv.ParseUint(match[3], 10, 64)
-	return Child{Name: match[1], Origin: Origin{match[2], version}, Hash: match[4]}, err == nil
+	return Child{Name: match[1], Origin: Origin{match[2], version}, ID: match[4]}, err == nil
 }
 
 const (

@@ -55,19 +55,28 @@ func decodeRows(text []byte) (rows []Row, err error) {
 	return rows, nil
 }
 
-// EncodeSegment returns the object of a segment. Its header is empty, and its one field has the rows.
-func EncodeSegment(rows []Row) []byte {
+type segmentHeader struct {
+	ID string `json:"id"`
+}
+
+// EncodeSegment returns the object of the segment p. Its header has its ID, and its one field has the rows.
+func EncodeSegment(p Part, rows []Row) []byte {
 	size := SizeOf(rows)
 
-	text := beginFrame("rows", struct{}{}, size)
+	text := beginFrame("rows", segmentHeader{p.ID}, size)
 	return endFrame(appendRows(binary.AppendUvarint(text, uint64(size)), rows))
 }
 
-// DecodeSegment reverses [EncodeSegment]. The bodies of the result share the memory of text.
-func DecodeSegment(text []byte) ([]Row, error) {
+// DecodeSegment reverses [EncodeSegment]. It fails unless text is the object that p refers to. The bodies of the result
+// share the memory of text.
+func DecodeSegment(p Part, text []byte) ([]Row, error) {
+	var header segmentHeader
 	var rows []byte
-	if err := unframe(text, "rows", new(struct{}), &rows); err != nil {
+	if err := unframe(text, "rows", &header, &rows); err != nil {
 		return nil, err
+	}
+	if header.ID != p.ID {
+		return nil, errOtherPart
 	}
 	return decodeRows(rows)
 }

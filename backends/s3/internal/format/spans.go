@@ -37,6 +37,21 @@ func (g Gone) Left(s Span) int64 {
 // Has reports whether the row with this number is gone.
 func (g Gone) Has(seq int64) bool { return g.Left(Span{seq, seq}) == 0 }
 
+// Within returns the numbers of g that s has too.
+func (g Gone) Within(s Span) (within Gone) {
+	for _, gone := range g {
+		if common := gone.Within(s); common.Len() > 0 {
+			within = append(within, common)
+		}
+	}
+	return within
+}
+
+// Covers reports whether g has all numbers of other.
+func (g Gone) Covers(other Gone) bool {
+	return !slices.ContainsFunc(other, func(s Span) bool { return g.Left(s) > 0 })
+}
+
 // With returns g and more together. It does not modify g.
 func (g Gone) With(more ...Span) Gone {
 	all := slices.Concat(g, more)

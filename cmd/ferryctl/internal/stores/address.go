@@ -16,7 +16,7 @@ var (
 	connectionKeyword = regexp.MustCompile(`(^|\s)(host|port|dbname|database|user|password|service)\s*=`)
 
 	// mistyped matches a scheme without its slashes or in capitals, and a password before a host.
-	mistyped = regexp.MustCompile(`(?i)^\s*(postgres|postgresql|mongodb(\+srv)?|etcds?|env)(:|//)|:[^/\\]*@`)
+	mistyped = regexp.MustCompile(`(?i)^\s*(postgres|postgresql|mongodb(\+srv)?|etcds?|s3|env)(:|//)|:[^/\\]*@`)
 )
 
 // lookUp returns the address in an environment variable.

@@ -22,7 +22,7 @@ type secrets []string
 var addressWord = regexp.MustCompile(`[^\s:/@?#&=,;'"\\\[\]]+`)
 
 // syntaxWords are part of the syntax of addresses, and errors need them to make sense.
-var syntaxWords = strings.Fields("sqlite postgres postgresql mongodb etcd etcds host port user password dbname database schema collection sslmode")
+var syntaxWords = strings.Fields("sqlite postgres postgresql mongodb etcd etcds s3 endpoint region host port user password dbname database schema collection sslmode")
 
 // secretsIn returns the words of address, as written and as a URL parser would unescape them.
 func secretsIn(address string) secrets {

@@ -29,6 +29,8 @@ type Store struct {
 	Kinds    func(context.Context) ([]string, error) // It omits ReceiptsKind.
 	Kind     func(name string) durable.Copier
 	Close    func() error
+	// Clean is that of package s3. It is nil for other stores.
+	Clean func(context.Context) (removed int, err error)
 	// Damage is why a program could not open the store, or nil. Such a store is open only for reading.
 	Damage error
 	// Pause lets other processes write. A command that changes many keys for a running service calls it after each
@@ -93,9 +95,11 @@ func open(ctx context.Context, scheme, address string, create bool) (*Store, err
 		return openMongoDB(ctx, address, create)
 	case "etcd", "etcds":
 		return openEtcd(ctx, address, create)
+	case "s3":
+		return openS3(ctx, address, create)
 	}
 
-	return nil, fmt.Errorf("no store begins with %s://: there are postgres://, mongodb://, etcd:// and etcds://", scheme)
+	return nil, fmt.Errorf("no store begins with %s://: there are postgres://, mongodb://, etcd://, etcds:// and s3://", scheme)
 }
 
 func openFile(ctx context.Context, path string, create bool) (*Store, error) {

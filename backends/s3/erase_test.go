@@ -1,0 +1,409 @@
+package s3_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/s3"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/suites/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/fakebucket"
+	"github.com/goferry/goferry/outbox"
+)
+
+func clean(t *testing.T, bucket *fakebucket.Bucket) (removed int) {
+	t.Helper()
+	removed, err := process(bucket.Do, realSize).Clean(t.Context())
+	assert.Must(t, err)
+	return removed
+}
+
+// crashingAt fails the request with this number, from 1, and all later ones.
+func crashingAt(bucket *fakebucket.Bucket, n int) fakebucket.Func {
+	var requests atomic.Int64
+	return func(r *http.Request) (*http.Response, error) {
+		if requests.Add(1) >= int64(n) {
+			return denied()
+		}
+		return bucket.Do(r)
+	}
+}
+
+func TestCleanFinishesAnErasureAfterACrashAtAnyRequest(t *testing.T) {
+	t.Parallel()
+
+	removals := map[string]func(*testing.T, durable.Engine, backends.Fence) error{
+		"Delete": func(t *testing.T, e durable.Engine, fence backends.Fence) error {
+			return e.Delete(t.Context(), "k", fence)
+		},
+		"Expire": func(t *testing.T, e durable.Engine, _ backends.Fence) error {
+			return assert.Err(expireBelow(t.Context(), e, 3))
+		},
+	}
+	for name, remove := range removals {
+		for crashAt, finished := 1, false; !finished; crashAt++ {
+			synctest.Test(t, func(t *testing.T) {
+				bucket := newFake()
+				engine := kindOn(bucket.Do, everyWrite)
+				ids := fill(t, engine, "secret", 3, 2)
+
+				finished = remove(t, kindOn(crashingAt(bucket, crashAt), everyWrite), fenceOf(t, engine, "k")) == nil
+				if !finished {
+					fill(t, engine, "new", 2, 1)
+					clean(t, bucket)
+				}
+
+				present := assert.Value(engine.Present(t.Context(), "k", ids))
+				for _, id := range ids {
+					isPresent := strings.Contains(strings.Join(present, ""), id)
+					if isStored := len(holding(bucket, id)) > 0; isStored != isPresent {
+						t.Errorf("%s, crash at %d: %s is stored: %t, and present: %t", name, crashAt, id, isStored, isPresent)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestASlowWriterErasesWhatADeletionHasMissed(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		bucket := newFake()
+		other := kindOn(bucket.Do, everyWrite)
+		fill(t, other, "secret", 2, 1)
+		fence := fenceOf(t, other, "k")
+
+		writesPart := func(r *http.Request) bool { return isPutIn(r, "parts") }
+		slow := kindOn(before(bucket, writesPart, func() { assert.Must(t, other.Delete(t.Context(), "k", fence)) }), everyWrite)
+
+		assert.ErrorIs(t, assert.Err(slow.Commit(t.Context(), "k", fence, record("late"))), backends.ErrConflict)
+		assert.EqualSlices(t, holding(bucket, "secret"), nil)
+	})
+}
+
+func TestAnExpiryErasesRowsThatWereSealedMeanwhile(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		bucket := newFake()
+		writer := kindOn(bucket.Do, everyWrite)
+		fill(t, writer, "secret", 1, 2)
+
+		expiring := kindOn(before(bucket, writesHead, func() { fill(t, writer, "new", 1, 1) }), everyWrite)
+		assert.Equal(t, assert.Value(expireBelow(t.Context(), expiring, 1)), 1)
+		assert.EqualSlices(t, holding(bucket, idOf("secret", 0)), nil)
+	})
+}
+
+func TestAnEarlierRemovalDoesNotUndoALaterErasure(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		bucket := newFake()
+		ctx, engine := t.Context(), kindOn(bucket.Do, everyWrite)
+		ids := fill(t, engine, "secret", 2, 3)
+		fence := fenceOf(t, engine, "k")
+		writesPart := func(r *http.Request) bool { return isPutIn(r, "parts") }
+
+		// Both read the whole segment, and the earlier one writes it first.
+		laterHasRead, earlierIsDone, laterIsDone := make(chan bool), make(chan bool), make(chan error)
+		later := kindOn(before(bucket, writesPart, func() {
+			close(laterHasRead)
+			<-earlierIsDone
+		}), everyWrite)
+		earlier := kindOn(before(bucket, writesPart, func() {
+			go func() { laterIsDone <- later.RemoveRows(ctx, "k", fence, ids[1:2]) }()
+			<-laterHasRead
+		}), everyWrite)
+
+		assert.NoError(t, earlier.RemoveRows(ctx, "k", fence, ids[:1]))
+		close(earlierIsDone)
+		assert.NoError(t, <-laterIsDone)
+
+		assert.EqualSlices(t, holding(bucket, ids[1]), nil)
+		assert.EqualSlices(t, assert.Value(engine.Present(ctx, "k", ids)), ids[2:])
+	})
+}
+
+func TestAnExpiryThatCannotCountItsRowsSaysSo(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		bucket := newFake()
+		writer := kindOn(bucket.Do, everyWrite)
+		fill(t, writer, "secret", 2, 1)
+
+		expiring := kindOn(losingOneReply(bucket, func() { commitTimes(t, writer, 40) }), everyWrite)
+		assert.ErrorIs(t, assert.Err(expireBelow(t.Context(), expiring, 1)), backends.ErrUnknown)
+		assert.EqualSlices(t, holding(bucket, idOf("secret", 0)), nil)
+	})
+}
+
+func TestCleanSparesWhatASlowWriterAdopts(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		bucket := newFake()
+		fill(t, kindOn(bucket.Do, everyWrite), "id", 1, 1)
+
+		// The segment and the marker are stored, and the head is not.
+		slow := kindOn(before(bucket, writesHead, func() { assert.Equal(t, clean(t, bucket), 2) }), everyWrite)
+		assert.Value(slow.Commit(t.Context(), "k", fenceOf(t, slow, "k"), durable.StoredRecord{Body: []byte("{}"), Behind: true}))
+
+		engine := kindOn(bucket.Do, everyWrite)
+		assert.Equal(t, len(assert.Value(engine.Rows(t.Context(), "k"))), 1)
+		assert.Equal(t, assert.Value(engine.Lag(t.Context())).Pending, 1)
+		assert.Equal(t, clean(t, bucket), 0)
+	})
+}
+
+func TestAListingRemovesAMarkerThatWasLeft(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		bucket := newFake()
+		ctx, engine := t.Context(), kindOn(func(r *http.Request) (*http.Response, error) {
+			if r.Method == http.MethodDelete {
+				return denied()
+			}
+			return bucket.Do(r)
+		}, realSize)
+
+		stored := assert.Value(engine.Commit(ctx, "k", 0, durable.StoredRecord{Body: []byte("{}"), Behind: true}))
+		assert.Must(t, engine.Settle(ctx, "k", stored.Fence, []byte("{}"), nil))
+		assert.Equal(t, assert.Value(engine.Lag(ctx)), backends.Lag{})
+		assert.Equal(t, len(holding(bucket, "/pending/")), 1)
+
+		assert.Value(kindOn(bucket.Do, realSize).Lag(ctx))
+		assert.EqualSlices(t, holding(bucket, "/pending/"), nil)
+	})
+}
+
+func TestCleanRemovesTheNameOfADeletedKeyOnlyIfThatIsSafe(t *testing.T) {
+	tests := map[string]struct {
+		faults  fakebucket.Faults
+		after   time.Duration
+		removed int
+	}{
+		"after an hour":            {after: 61 * time.Minute, removed: 1},
+		"too early":                {after: 59 * time.Minute},
+		"unconditional deletions":  {faults: fakebucket.Faults{IgnoresIfMatchOfDelete: true}, after: 2 * time.Hour},
+		"writes of absent objects": {faults: fakebucket.Faults{IgnoresIfMatchIfAbsent: true}, after: 2 * time.Hour},
+	}
+	for name, test := range tests {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			bucket := newFake()
+			bucket.SetFaults(test.faults)
+			db := process(bucket.Do, everyWrite)
+			engine := db.Kind("test").(outboxtest.ThroughEngine)
+
+			fill(t, engine, "id", 2, 1)
+			assert.Must(t, engine.Delete(t.Context(), "k", fenceOf(t, engine, "k")))
+			assert.Must(t, engine.Put(t.Context(), "rows only", outboxtest.StoredRows("late")))
+			assert.EqualSlices(t, assert.Value(db.Kinds(t.Context())), nil)
+
+			time.Sleep(test.after)
+			assert.Equal(t, clean(t, bucket), test.removed)
+			assert.Equal(t, len(holding(bucket, "/heads/")), 2-test.removed)
+			assert.EqualSlices(t, holding(bucket, "absent"), nil)
+
+			fill(t, engine, "again", 2, 1)
+			assert.Equal(t, len(assert.Value(engine.Rows(t.Context(), "k"))), 2)
+		})
+	}
+}
+
+func TestCleanSparesAKeyThatIsCreatedAgain(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		bucket := newFake()
+		engine := kindOn(bucket.Do, realSize)
+		fill(t, engine, "id", 1, 1)
+		assert.Must(t, engine.Delete(t.Context(), "k", fenceOf(t, engine, "k")))
+		time.Sleep(2 * time.Hour)
+
+		deletesHead := func(r *http.Request) bool {
+			return r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "/heads/")
+		}
+		cleaner := process(before(bucket, deletesHead, func() { fill(t, engine, "again", 1, 1) }), realSize)
+
+		assert.Equal(t, assert.Value(cleaner.Clean(t.Context())), 0)
+		assert.Equal(t, len(assert.Value(engine.Rows(t.Context(), "k"))), 1)
+	})
+}
+
+func TestDeleteErasesOlderVersions(t *testing.T) {
+	for name, atDeletion := range map[string]fakebucket.Versioning{"enabled": fakebucket.Enabled, "suspended": fakebucket.Suspended} {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			bucket := newInstantFake()
+			bucket.SetVersioning(fakebucket.Enabled)
+			ctx, engine := t.Context(), kindOn(bucket.Do, fewRows)
+
+			fill(t, engine, "secret", 20, 1)
+			for fence, n := fenceOf(t, engine, "k"), 0; n < 1100; n++ { // A page has 1,000 versions.
+				fence = assert.Value(engine.Commit(ctx, "k", fence, record("secret"))).Fence
+			}
+			for _, body := range []string{"older", "newer"} {
+				assert.Value(engine.Commit(ctx, "k2", fenceOf(t, engine, "k2"), record(body)))
+			}
+
+			bucket.SetVersioning(atDeletion)
+			assert.Must(t, engine.Delete(ctx, "k", fenceOf(t, engine, "k")))
+			assert.EqualSlices(t, holding(bucket, "secret"), nil)
+			assert.Equal(t, fenceOf(t, engine, "k"), 0)
+
+			time.Sleep(2 * time.Hour)
+			assert.Equal(t, clean(t, bucket), 1)
+			assert.Equal(t, fenceOf(t, engine, "k"), 0)
+			assert.Equal(t, len(holding(bucket, "older")), 1)
+			if atDeletion == fakebucket.Enabled {
+				assert.EqualSlices(t, holding(bucket, "/test/"), []string{"goferry/kinds/test/heads/k2"})
+			}
+		})
+	}
+}
+
+func TestDeleteDoesNotClaimAnErasureThatItMayNotMake(t *testing.T) {
+	t.Parallel()
+
+	refusals := map[string]func(*http.Request) bool{
+		"listing":  func(r *http.Request) bool { return r.URL.Query().Has("versions") },
+		"deleting": func(r *http.Request) bool { return r.URL.Query().Has("versionId") },
+		"asking":   func(r *http.Request) bool { return strings.Contains(r.URL.RawQuery, "version") },
+	}
+	for _, isRefused := range refusals {
+		bucket := newInstantFake()
+		bucket.SetVersioning(fakebucket.Enabled)
+		limited := process(func(r *http.Request) (*http.Response, error) {
+			if isRefused(r) {
+				return denied()
+			}
+			return bucket.Do(r)
+		}, everyWrite)
+
+		engine := limited.Kind("test").(outboxtest.ThroughEngine)
+		fill(t, engine, "secret", 3, 1)
+
+		err := engine.Delete(t.Context(), "k", fenceOf(t, engine, "k"))
+		assert.ErrorIs(t, err, backends.ErrUnknown)
+		assert.Contains(t, fmt.Sprint(err), "the key is deleted", "Clean", "s3:DeleteObjectVersion")
+		assert.Equal(t, fenceOf(t, engine, "k"), 0)
+		assert.ErrorContains(t, assert.Err(limited.Clean(t.Context())), "s3:DeleteObjectVersion")
+
+		fill(t, engine, "again", 2, 1)
+		clean(t, bucket)
+		assert.EqualSlices(t, holding(bucket, "secret"), nil)
+		assert.Equal(t, len(assert.Value(engine.Rows(t.Context(), "k"))), 2)
+	}
+}
+
+func TestDeleteNeedsNoPermissionOnVersionsIfThereAreNone(t *testing.T) {
+	t.Parallel()
+	bucket := newInstantFake()
+	engine := kindOn(func(r *http.Request) (*http.Response, error) {
+		if strings.Contains(r.URL.RawQuery, "version") {
+			return denied()
+		}
+		return bucket.Do(r)
+	}, everyWrite)
+
+	fill(t, engine, "secret", 3, 1)
+	assert.NoError(t, engine.Delete(t.Context(), "k", fenceOf(t, engine, "k")))
+	assert.EqualSlices(t, holding(bucket, "secret"), nil)
+}
+
+// While versioning is suspended, each write takes the ID of the version from before versioning.
+func TestCleanDoesNotEraseAnIDThatAWriterCanTake(t *testing.T) {
+	t.Parallel()
+	bucket := newInstantFake()
+	engine := kindOn(bucket.Do, realSize)
+	fill(t, engine, "secret", 1, 1)
+
+	bucket.SetVersioning(fakebucket.Enabled)
+	crashing := kindOn(crashingAt(bucket, 3), realSize)
+	assert.ErrorContains(t, crashing.Delete(t.Context(), "k", fenceOf(t, crashing, "k")), "the key is deleted")
+
+	bucket.SetVersioning(fakebucket.Suspended)
+	erasesVersion := func(r *http.Request) bool { return r.URL.Query().Has("versionId") }
+	cleaner := process(before(bucket, erasesVersion, func() { t.Error("a version was erased") }), realSize)
+	assert.ErrorContains(t, assert.Err(cleaner.Clean(t.Context())), "only while versioning is enabled")
+
+	bucket.SetVersioning(fakebucket.Enabled)
+	clean(t, bucket)
+	assert.EqualSlices(t, holding(bucket, "secret"), nil)
+}
+
+func TestDeleteErasesTheVersionsOfARealServer(t *testing.T) {
+	t.Parallel()
+	ctx, client, config := t.Context(), serverClient(serverAddress(t)), newPrefix()
+
+	assert.Value(client.PutBucketVersioning(ctx, &sdk.PutBucketVersioningInput{
+		Bucket:                  aws.String(versionedBucket),
+		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
+	}))
+	versions := func() int {
+		request := &sdk.ListObjectVersionsInput{Bucket: aws.String(versionedBucket), Prefix: aws.String(config.Prefix + "/kinds/")}
+		page := assert.Value(client.ListObjectVersions(ctx, request))
+		return len(page.Versions) + len(page.DeleteMarkers)
+	}
+
+	db := assert.Value(s3.Open(ctx, client, versionedBucket, config)).WithSegmentsOf(everyWrite)
+	engine := db.Kind("test").(outboxtest.ThroughEngine)
+	fill(t, engine, "secret", 5, 1)
+	assert.Equal(t, versions(), 9)
+
+	assert.Must(t, engine.Delete(ctx, "k", fenceOf(t, engine, "k")))
+	assert.Equal(t, versions(), 1)
+
+	fill(t, engine, "again", 3, 1)
+	assert.Equal(t, assert.Value(db.Clean(ctx)), 0)
+	assert.Equal(t, len(assert.Value(engine.Rows(ctx, "k"))), 3)
+}
+
+func TestPagesAndExpiryAtEveryLevel(t *testing.T) {
+	t.Parallel()
+	const rows = 290 * 3 // An index of 256 segments, two of 16, a segment, and the tail.
+
+	bucket := newInstantFake()
+	ids := fill(t, kindOn(bucket.Do, everyWrite), "id", 290, 3)
+	assert.Equal(t, len(holding(bucket, "/parts/")), 289+3)
+
+	first := 0
+	for _, cutoff := range []int{1, 100, 800, rows} {
+		engine := kindOn(bucket.Do, everyWrite)
+		assert.Equal(t, assert.Value(expireBelow(t.Context(), engine, cutoff)), cutoff-first)
+		first = cutoff
+
+		assert.EqualSlices(t, holding(bucket, ids[cutoff-1]), nil)
+		assert.Equal(t, clean(t, bucket), 0)
+		assert.Equal(t, len(assert.Value(engine.Present(t.Context(), "k", ids))), rows-cutoff)
+
+		for _, newestFirst := range []bool{false, true} {
+			got := allPages(t, engine, newestFirst)
+
+			assert.Equal(t, len(got), rows-cutoff)
+			for i, n := range got {
+				want := cutoff + i
+				if newestFirst {
+					want = rows - 1 - i
+				}
+				assert.Equal(t, n, want)
+			}
+		}
+	}
+	assert.EqualSlices(t, holding(bucket, "/parts/"), nil)
+}
+
+func allPages(t *testing.T, engine durable.Engine, newestFirst bool) (rows []int) {
+	for query := (outbox.PageQuery{Size: 97, NewestFirst: newestFirst}); ; {
+		page, next, err := outbox.OnEngine[int](engine).Page(t.Context(), "k", query)
+		assert.Must(t, err)
+
+		for _, entry := range page {
+			rows = append(rows, entry.Row)
+		}
+		if next == "" {
+			return rows
+		}
+		query.Cursor = next
+	}
+}
