@@ -2,7 +2,6 @@ package expiry_test
 
 import (
 	"context"
-	"iter"
 	"slices"
 	"strconv"
 	"testing"
