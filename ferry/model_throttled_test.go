@@ -32,6 +32,8 @@ type modelWindow struct {
 type modelRequests struct {
 	reported, refused, projecting bool
 	refusedAt, viewUntil          time.Time
+	refusedSince                  time.Time
+	widenings                     float64
 }
 
 // running returns the number of calls that count towards the window.
@@ -64,6 +66,7 @@ func (m *model) served(c *modelCall, first bool) {
 	if w := m.window; w != nil {
 		if first && !c.requests.refused && !m.now.Before(w.heldUntil) {
 			m.widen(0.5)
+			c.requests.widenings++
 		}
 
 		until := m.now.Add(min(c.requests.refusedAt.Sub(w.lastServed), time.Second))
@@ -109,6 +112,13 @@ func (m *model) throttled(c *modelCall, throttle callctx.Throttle) (resend bool)
 	}
 	if throttle.First && !c.requests.refused {
 		m.widen(-1)
+	}
+	if !c.requests.refused {
+		c.requests.refusedSince = m.now
+	}
+	if c.requests.widenings > 0 && m.now.Sub(c.requests.refusedSince) > time.Second && !c.requests.projecting {
+		m.widen(-c.requests.widenings)
+		c.requests.widenings = 0
 	}
 	c.requests.refused = true
 	c.requests.refusedAt = m.now

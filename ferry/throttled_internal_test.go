@@ -108,3 +108,61 @@ func TestBurstsRaiseNoLimit_AGapHoldsTheWindow(t *testing.T) {
 		})
 	}
 }
+
+// A call's reads are served. Then its write is throttled, and twice more after a while.
+func TestThrottlingOnlyDelays_ALongThrottleTakesBackTheReads(t *testing.T) {
+	t.Parallel()
+	const long = objectLimitLasts + time.Millisecond
+
+	tests := map[string]struct {
+		reads       int
+		lasts       time.Duration
+		projects    bool // The write is that of a view.
+		interrupted bool // A request of the call is served before the later throttles.
+		want        int  // By so many batches the later throttles narrow the window.
+	}{
+		"once for each read":         {reads: 2, lasts: long, want: 2},
+		"not without reads":          {lasts: long},
+		"not within a second":        {reads: 2, lasts: objectLimitLasts},
+		"not for a view":             {reads: 2, lasts: long, projects: true},
+		"not after a served request": {reads: 2, lasts: long, interrupted: true},
+	}
+	for name, tt := range tests {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			f, gate := held(Config{})
+			defer f.handle.Close(t.Context())
+			defer close(gate)
+			go f.handle.SubmitAll(t.Context(), numbers(1))
+			synctest.Wait()
+
+			windowSize := func() int {
+				f.mu.Lock()
+				defer f.mu.Unlock()
+				return f.window.size
+			}
+
+			// Another call begins the window.
+			other := &callContext[int, int, int]{ferry: f}
+			other.Throttled(callctx.Throttle{First: true, Holding: true})
+
+			call := f.inFlight.head.value.context
+			for range tt.reads {
+				call.Served(true)
+			}
+			if tt.projects {
+				call.BeginProjection()
+			}
+			call.Throttled(callctx.Throttle{First: true})
+			time.Sleep(tt.lasts)
+			if tt.interrupted {
+				call.Served(false)
+			}
+
+			before := windowSize()
+			call.Throttled(callctx.Throttle{})
+			call.Throttled(callctx.Throttle{})
+
+			assert.Equal(t, before-windowSize(), tt.want*wholeBatch)
+		})
+	}
+}

@@ -3,6 +3,7 @@ package throttle_test
 import (
 	"context"
 	"runtime"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -87,6 +88,33 @@ func TestThrottlingOnlyDelays_BatchesWithoutRetryKeepTheirSpeed(t *testing.T) {
 
 		calls.where(func(c call) bool { return c.key%10 != 0 }).wantSuccessWithin(t, 200*ms)
 	})
+}
+
+// The inputs fit the quota only if they form batches. The reads are always served, which is no sign of spare capacity.
+func TestThrottlingOnlyDelays_InputsFormBatchesThatFitAQuotaOfWrites(t *testing.T) {
+	t.Parallel()
+	for name, reads := range map[string]int{"one read": 1, "two reads": 2, "three reads": 3} {
+		assert.RunInBubble(t, name, func(t *testing.T) {
+			store := withQuotaOfCommits()
+			lanes := lanesOf(ferry.Config{}, func(ctx context.Context, key int) error {
+				for range reads {
+					assert.NoError(t, store.admit(ctx, "read", strconv.Itoa(key)))
+				}
+				return store.admit(ctx, "commit", strconv.Itoa(key))
+			})
+			defer lanes.Close(t.Context())
+
+			calls := offer(load{perSecond: 60, lasts: 50 * time.Second, keys: 40}, func(ctx context.Context, in input) error {
+				return assert.Err(lanes.Submit(ctx, in.key))
+			})
+
+			// About 1 % fail, and over 15 % if the reads keep the window open.
+			failed := calls.where(func(c call) bool { return c.err != nil })
+			if len(failed) > len(calls)/20 {
+				t.Errorf("%d of %d calls failed, want at most 5 %%: %v", len(failed), len(calls), failed[0].err)
+			}
+		})
+	}
 }
 
 // A ferry that is never idle gets a burst some time after its only throttle.

@@ -59,6 +59,21 @@ func withQuota() *server {
 	})
 }
 
+// withQuotaOfCommits returns a server that allows 20 commits a second, as many in a burst, and any other request.
+func withQuotaOfCommits() *server {
+	var paidUntil time.Duration
+	return refusing(func(r request) bool {
+		if r.kind != "commit" {
+			return false
+		}
+		if paidUntil-r.age >= time.Second {
+			return true
+		}
+		paidUntil = max(paidUntil, r.age) + time.Second/20
+		return false
+	})
+}
+
 // withFixedWindows returns a server that allows 60 requests in each second of its clock.
 func withFixedWindows() *server {
 	asked := map[time.Duration]int{}
