@@ -28,6 +28,9 @@ type ContractKit[R any] = Kit[R, *backends.Error, string, string, string, backen
 //
 // Keys may have any bytes, and names are text. If the store takes only text as keys, set Key to
 // [AnyText]. If it takes any bytes as names, set Input to a function that returns [AnyBytes].
+//
+// If the view is a second object or keeps a checkpoint, so that Project may succeed for a record that has
+// changed since, set [Kit.Checkpointed].
 func ForViewStore[R backends.ViewStore[string, []string]](
 	open func(t *testing.T) R,
 	view func(store R, ctx context.Context, key string) (names []string, ok bool, err error),

@@ -1,6 +1,10 @@
 package kit
 
-import "github.com/goferry/goferry/failure"
+import (
+	"strings"
+
+	"github.com/goferry/goferry/failure"
+)
 
 // This file has the laws of a view that keeps a checkpoint in place of the record's marker: see [Store].Checkpointed.
 //
@@ -67,6 +71,15 @@ func (s *session) checkCheckpoint(who string, op Op, before State) {
 func (s *Store) lawFor(law Law) Law {
 	if s.Checkpointed && (law == Marker || law == Honest) {
 		return Covered
+	}
+	return s.withoutVainAdvice(law)
+}
+
+// withoutVainAdvice returns law without the advice to set Kit.Checkpointed, if that is set already or has no effect.
+func (s *Store) withoutVainAdvice(law Law) Law {
+	isLogOrOutbox := s.OwnMarks || s.Table != nil
+	if s.Checkpointed || isLogOrOutbox {
+		law.Fix = strings.TrimSuffix(law.Fix, checkpointAdvice)
 	}
 	return law
 }

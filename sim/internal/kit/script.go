@@ -112,7 +112,7 @@ func (w *writer) park(record held) {
 // blame names the law of the script as the one that was broken, unless the session has found the cause.
 func (s *script) blame() {
 	if s.broken != nil && !s.broken.Law.namesCause() {
-		s.broken.Law = s.law
+		s.broken.Law = s.store.withoutVainAdvice(s.law)
 	}
 }
 
