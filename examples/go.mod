@@ -4,12 +4,16 @@ module github.com/goferry/goferry/examples
 go 1.26.0
 
 require (
+	github.com/aws/aws-sdk-go-v2 v1.52.2
+	github.com/aws/aws-sdk-go-v2/config v1.33.26
+	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.10
 	github.com/failsafe-go/failsafe-go v0.9.8
 	github.com/goferry/goferry v1.999.0-local
 	github.com/goferry/goferry/backends/etcd v1.999.0-local
 	github.com/goferry/goferry/backends/etcd/etcdtest v1.999.0-local
 	github.com/goferry/goferry/backends/mongodb v1.999.0-local
 	github.com/goferry/goferry/backends/postgres v1.999.0-local
+	github.com/goferry/goferry/backends/s3 v1.999.0-local
 	github.com/goferry/goferry/backends/sheets v1.999.0-local
 	github.com/goferry/goferry/backends/sqlite v1.999.0-local
 	github.com/goferry/goferry/observe/otelferry v1.999.0-local
@@ -36,6 +40,21 @@ require (
 	cloud.google.com/go/auth/oauth2adapt v0.3.1 // indirect
 	cloud.google.com/go/compute/metadata v0.10.0 // indirect
 	github.com/anishathalye/porcupine v1.3.1 // indirect
+	github.com/aws/aws-sdk-go-v2/aws/protocol/eventstream v1.8.7 // indirect
+	github.com/aws/aws-sdk-go-v2/credentials v1.21.7 // indirect
+	github.com/aws/aws-sdk-go-v2/feature/ec2/imds v1.20.12 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/configsources v1.5.27 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/endpoints/v2 v2.8.27 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/v4a v1.5.27 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/accept-encoding v1.13.37 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/checksum v1.11.28 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/presigned-url v1.14.27 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/s3shared v1.21.9 // indirect
+	github.com/aws/aws-sdk-go-v2/service/signin v1.14.3 // indirect
+	github.com/aws/aws-sdk-go-v2/service/sso v1.39.8 // indirect
+	github.com/aws/aws-sdk-go-v2/service/ssooidc v1.44.8 // indirect
+	github.com/aws/aws-sdk-go-v2/service/sts v1.54.0 // indirect
+	github.com/aws/smithy-go v1.35.1 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/bits-and-blooms/bitset v1.24.4 // indirect
 	github.com/cenkalti/backoff/v5 v5.0.3 // indirect
@@ -123,6 +142,7 @@ replace (
 	github.com/goferry/goferry/backends/etcd/etcdtest => ../backends/etcd/etcdtest
 	github.com/goferry/goferry/backends/mongodb => ../backends/mongodb
 	github.com/goferry/goferry/backends/postgres => ../backends/postgres
+	github.com/goferry/goferry/backends/s3 => ../backends/s3
 	github.com/goferry/goferry/backends/sheets => ../backends/sheets
 	github.com/goferry/goferry/backends/sqlite => ../backends/sqlite
 	github.com/goferry/goferry/observe/otelferry => ../observe/otelferry
