@@ -123,10 +123,10 @@ func TestAnswersAgreeWithTheModel(t *testing.T) {
 			defer processes[1].Close(rt.Context())
 
 			m := newModel()
+			var sent []request
 			var claims []string
 
-			rt.Repeat(map[string]func(*rapid.T){"submit": func(rt *rapid.T) {
-				r := requests(claims...).Draw(rt, "request")
+			submit := func(rt *rapid.T, r request) {
 				got, err := processes[rapid.IntRange(0, 1).Draw(rt, "process")].Submit(rt.Context(), r)
 				if err == nil {
 					err = m.check(r, got)
@@ -135,10 +135,21 @@ func TestAnswersAgreeWithTheModel(t *testing.T) {
 					rt.Fatal(err)
 				}
 
+				sent = append(sent, r)
 				if r.Action == claim && got.OK {
 					claims = append(claims, r.ID)
 				}
-			}})
+			}
+
+			rt.Repeat(map[string]func(*rapid.T){
+				"new": func(rt *rapid.T) { submit(rt, requests(claims...).Draw(rt, "request")) },
+				"again": func(rt *rapid.T) {
+					if len(sent) == 0 {
+						rt.Skip("there is nothing to repeat")
+					}
+					submit(rt, rapid.SampledFrom(sent).Draw(rt, "request"))
+				},
+			})
 		})
 	})
 }

@@ -110,9 +110,11 @@ func TestAProjectionOfASecondObjectOutlastsAnOlderOne(t *testing.T) {
 	t.Parallel()
 	b := newBucket()
 	older := enrolWithoutProjecting(t, b, "ann")
+	newer := enrolWithoutProjecting(t, b, "bob")
 	writeOlder := ahead(func() { assert.Must(t, writeWhole(b, t.Context(), "choir", older)) })
 
-	enrolWithStatus(t, interrupted(b, writesView, writeOlder), "bob", projected.Projected)
+	overtaken := interrupted(b, writesView-commitsRecord, writeOlder) // It only projects.
+	assert.Must(t, assert.Err(secondObjectRecipe.Project(overtaken, t.Context(), "choir", newer)))
 	wantSettledChoir(t, b, "ann", "bob")
 }
 
