@@ -37,6 +37,7 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"write long":    childLongLog,
 	"open":          childOpen,
 	"die migrating": childDieMigrating,
+	"import":        childImport,
 }
 
 func TestMain(m *testing.M) {
