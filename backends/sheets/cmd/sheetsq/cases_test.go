@@ -296,6 +296,30 @@ func TestImportOfMissingValues(t *testing.T) {
 	})
 }
 
+func TestImportOfSeveralAndQuotedMissingValues(t *testing.T) {
+	inShop(t, func(s shop) {
+		s.wantImport(0, "3 rows written", "id;note\na;NA\nb;n,a\nc;n\n", "-missing", "NA", "-missing", "n,a")
+		s.want(0, "a,,,\nb,,,\nc,,,n\n", "export", "-table", "Items")
+		s.wantImport(0, "first in line 2; -missing", "id,note\nc,NULL\n", "-missing", "")
+
+		const quoted = `"id","note"` + "\n" + `"c","NULL"`
+		s.wantImport(1, "it has quotes; set -quoted-missing", quoted, "-missing", "NULL")
+		s.wantImport(2, "blank or text", quoted, "-missing", "NULL", "-quoted-missing", "yes")
+		s.wantImport(2, "needs -missing", quoted, "-quoted-missing", "blank")
+		s.wantImport(0, "1 unchanged", quoted, "-missing", "NULL", "-quoted-missing", "text")
+		s.wantImport(0, "1 rows written", quoted, "-missing", "NULL", "-quoted-missing", "blank")
+		s.want(0, "c,,,\n", "export", "-table", "Items")
+	})
+}
+
+func TestImportOfARowThatResemblesTheHeader(t *testing.T) {
+	inShop(t, func(s shop) {
+		const file = "id,price,note\na,1,x\nid,2,price\n"
+		s.wantImport(1, "line 3 looks like a second header", file)
+		s.wantImport(0, "2 rows written", file, "-one-header")
+	})
+}
+
 func TestTerminalEscapesControlCharacters(t *testing.T) {
 	t.Parallel()
 	var screen bytes.Buffer

@@ -35,7 +35,9 @@ func csvCommands(connect connector) []*cli.Command {
 			&cli.StringFlag{Name: "dates", Usage: "the `ORDER`, day-first or month-first, of dates such as 01/02/2024"},
 			&cli.StringSliceFlag{Name: "type", Usage: "`COLUMN=TYPE` reads a column as text, number, bool or date"},
 			&cli.StringSliceFlag{Name: "allow-blank", Usage: "accept blanks in a `COLUMN` of numbers, bools or dates that has none"},
-			&cli.StringFlag{Name: "missing", Usage: "read `TEXT` without quotes, such as NA or NULL, as a blank"},
+			&cli.StringSliceFlag{Name: "missing", Usage: "read `TEXT` without quotes, such as NA or NULL, as a blank"},
+			&cli.StringFlag{Name: "quoted-missing", Usage: "the `MEANING`, blank or text, of a value of -missing that has quotes"},
+			&cli.BoolFlag{Name: "one-header", Usage: "accept rows that only resemble the header"},
 			&cli.BoolFlag{Name: "trim", Usage: "remove the spaces around text"},
 			&cli.BoolFlag{Name: "skip-unknown", Usage: "ignore columns that the table lacks, or that have no header"},
 			&cli.StringFlag{Name: "encoding", Usage: "the `NAME` of an encoding other than UTF-8, such as windows-1252"},
@@ -130,7 +132,15 @@ func (s *session) csvOptions(table sheets.Table) (csvfile.Options, error) {
 		}
 		opts.Types[column] = t
 	}
-	opts.Missing = s.String("missing")
+	opts.Missing = slices.DeleteFunc(s.StringSlice("missing"), func(mark string) bool { return mark == "" })
+	opts.QuotedMissing = s.String("quoted-missing")
+	if !slices.Contains([]string{"", "blank", "text"}, opts.QuotedMissing) {
+		return opts, usagef("-quoted-missing is blank or text")
+	}
+	if opts.QuotedMissing != "" && len(opts.Missing) == 0 {
+		return opts, usagef("-quoted-missing needs -missing")
+	}
+	opts.OneHeader = s.Bool("one-header")
 	opts.Declared, opts.AllowBlank = table.Types, s.StringSlice("allow-blank")
 	for _, column := range opts.AllowBlank {
 		if !slices.Contains(table.Columns, column) {

@@ -28,6 +28,7 @@ type File struct {
 	table  []string // all columns of the table
 	opts   Options
 	header Record
+	names  headerNames
 	body   scanner
 }
 
@@ -37,6 +38,7 @@ type Record struct {
 	Fields []string
 
 	quoted []int // the indexes of the fields that have quotes without needing them
+	bare   bool  // whether a field that is not blank has no quotes
 }
 
 // Open finds the delimiter and the header: the first row that names the most columns.
@@ -63,6 +65,10 @@ func Open(text string, columns []string, key string, opts Options) (*File, error
 	}
 	if best == nil {
 		return nil, fmt.Errorf("the file lacks the key column, %q: no header in its first rows names it", key)
+	}
+	best.names = best.headerNames()
+	if err := best.checkTitles(text); err != nil {
+		return nil, err
 	}
 	best.detectPadding()
 	return best, best.checkHeader(columns)
@@ -161,8 +167,8 @@ func (f *File) Records() iter.Seq2[Record, error] {
 
 // align returns one field per column. A short row is an error, because it may have been cut off.
 func (f *File) align(r Record) ([]string, error) {
-	if len(f.Columns) > 1 && slices.Equal(r.Fields, f.header.Fields) || f.namesAllColumns(r) {
-		return nil, fmt.Errorf("line %d repeats the header; import joined files one by one", r.Line)
+	if err := f.checkNotHeader(r); err != nil {
+		return nil, err
 	}
 	for i := range max(len(r.Fields), len(f.Columns)) {
 		switch named := i < len(f.Columns) && !blank(f.header.Fields[i]); {
@@ -181,7 +187,7 @@ func (f *File) align(r Record) ([]string, error) {
 		if f.opts.Trim {
 			fields[i] = strings.TrimSpace(fields[i])
 		}
-		if fields[i] == f.opts.Missing && !slices.Contains(r.quoted, i) {
+		if slices.Contains(f.opts.Missing, fields[i]) && (f.opts.QuotedMissing == "blank" || !slices.Contains(r.quoted, i)) {
 			fields[i] = ""
 		}
 	}

@@ -29,19 +29,20 @@ const (
 		`|(?P<year>\d{4})[年년] ?(?P<month>\d\d?)[月월] ?(?P<day>\d\d?)[日일]` + // 2024年1月31日
 		`|` + daySyntax + `(?: of |` + separatorSyntax + `)?` + monthNameSyntax + separatorSyntax + `?` + yearSyntax + // 31 Jan 2024
 		`|` + monthNameSyntax + separatorSyntax + daySyntax + separatorSyntax + yearSyntax + // January 31, 2024
-		`|(?P<left>\d\d?)` + separatorSyntax + `(?P<right>\d\d?)` + separatorSyntax + yearSyntax + `)` // 31/01/2024
+		`|(?P<left>\d\d?)` + separatorSyntax + `(?P<right>\d\d?)` + separatorSyntax + yearSyntax + `\.?)` // 31/01/2024
 
 	fractionSyntax = `(?:[.,](?P<fraction>\d+))?`
-	halfSyntax     = ` ?(?P<half>[ap])\.?m\.?`
+	halfSyntax     = ` ?(?P<half>[ap])(?:\. ?)?m\.?`
 
-	clockSyntax = `(?:(?P<hour>\d\d?):(?P<minute>\d\d)(?::(?P<second>\d\d)` + fractionSyntax + `)?(?:` + halfSyntax + `)?` + // 9:30
+	clockSyntax = `(?:(?P<hour>\d\d?):(?P<minute>\d\d)(?::(?P<second>\d\d)` + fractionSyntax + `)?(?:` + halfSyntax + `| uhr)?` + // 9:30
 		`|(?P<hour>\d\d?)\.(?P<minute>\d\d)\.(?P<second>\d\d)` + fractionSyntax + `(?:` + halfSyntax + `)?` + // 9.30.00
 		`|(?P<hour>\d\d?)` + halfSyntax + `)` // 9 am
 
 	// Only historical offsets have seconds, and those are never 00.
 	offsetSyntax = `(?P<sign>[-+−])(?P<offsetHour>[01]?\d)(?::?(?P<offsetMinute>[0-5]\d)(?::(?P<offsetSecond>0[1-9]|[1-5]\d))?)?`
 	// A name may follow the offset, as in +0100 CET, +0400 +04, GMT+0100 (CET) and +01:00[Europe/Berlin].
-	zoneSyntax = `(?P<zone>(?: ?(?:z|utc?|gmt))?(?: ?` + offsetSyntax + `)?)` +
+	zoneSyntax = `(?P<zone> ?\((?:utc|gmt)(?: ?` + offsetSyntax + `)?\)` + // (GMT+1)
+		`|(?: ?(?:z|utc?|gmt))?(?: ?` + offsetSyntax + `)?)` +
 		`(?P<zoneName> [a-z]{3,5}| [a-z]+/[a-z_/]+| [-+]\d\d(?:\d\d)?| \(.+\)|\[.+\])?`
 )
 
@@ -83,7 +84,8 @@ func looksLikeDate(text string) bool {
 // parseTime reads a date with an optional time. Without an offset it is UTC. The order is [Options.Dates].
 func parseTime(text, order string) (time.Time, error) {
 	if t, ok := serial.Parse(text); ok {
-		return t, nil
+		_, offset := t.Zone()
+		return t, checkOffset(duration(0, 0, offset), t.Year())
 	}
 
 	parts := splitDate(text)
@@ -94,7 +96,7 @@ func parseTime(text, order string) (time.Time, error) {
 	date, dateErr := parts.date(order)
 	clock, clockErr := parts.clock()
 	offset, offsetErr := parts.offset()
-	if err := cmp.Or(dateErr, clockErr, offsetErr); err != nil {
+	if err := cmp.Or(dateErr, clockErr, offsetErr, checkOffset(offset, date.Year())); err != nil {
 		return time.Time{}, err
 	}
 
@@ -103,6 +105,18 @@ func parseTime(text, order string) (time.Time, error) {
 		return t, nil
 	}
 	return t.In(time.FixedZone("", int(offset.Seconds()))), nil
+}
+
+// checkOffset returns an error for an offset that no place had in that year. It is probably the end of a period, as in
+// 09:00:00-17:00. Old times keep their odd offsets, which PostgreSQL exports: Alaska was 15 hours ahead of UTC
+// until 1867, and Liberia's offset had seconds until 1972.
+func checkOffset(offset time.Duration, year int) error {
+	tooLarge := offset < -12*time.Hour || offset > 14*time.Hour
+	hasSeconds := offset%time.Minute != 0
+	if tooLarge && year > 1867 || hasSeconds && year > 1972 {
+		return errors.New("no place has such an offset from UTC: if the time is a period, write only its start")
+	}
+	return nil
 }
 
 // dateParts has the text of the groups of one of the [spellings], by name.

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
@@ -34,11 +37,12 @@ func ReadText(r io.Reader, name string) (string, error) {
 		return "", errors.New("the file is a workbook or an archive; save it as CSV")
 	}
 
-	encoding, err := htmlindex.Get(cmp.Or(name, "utf-8"))
-	if err != nil {
-		return "", fmt.Errorf("-encoding %s: no such encoding", name)
+	named := encodingNamed(cmp.Or(name, "utf-8"))
+	if named == nil {
+		return "", fmt.Errorf("-encoding %s: no such encoding is supported; use a name such as windows-1252, cp850 or shift_jis, "+
+			"or save the file as UTF-8", name)
 	}
-	text, _, err := transform.Bytes(unicode.BOMOverride(encoding.NewDecoder()), data)
+	text, _, err := transform.Bytes(unicode.BOMOverride(named.NewDecoder()), data)
 	if err != nil {
 		return "", err
 	}
@@ -49,4 +53,26 @@ func ReadText(r io.Reader, name string) (string, error) {
 		return "", fmt.Errorf("line %d is %w", 1+lineEnds(string(text[:at])), ErrEncoding)
 	}
 	return string(text), nil
+}
+
+// encodingNamed returns nil if neither index of x/text has an encoding of that name. The indexes have only some
+// spellings of each name: latin1 but not latin-1, and ms932 and windows-949 but neither cp932 nor cp949.
+func encodingNamed(name string) encoding.Encoding {
+	name = strings.ToLower(name)
+	hyphenated := strings.ReplaceAll(name, "_", "-")
+	codePage := strings.TrimPrefix(name, "cp")
+	spellings := []string{name, hyphenated, strings.ReplaceAll(hyphenated, "-", ""), "windows-" + codePage, "ms" + codePage}
+
+	// The index of browsers comes first. It reads latin1 as windows-1252, which most files of that name are.
+	for _, spelling := range spellings {
+		if found, err := htmlindex.Get(spelling); err == nil {
+			return found
+		}
+	}
+	for _, spelling := range spellings {
+		if found, err := ianaindex.IANA.Encoding(spelling); err == nil {
+			return found
+		}
+	}
+	return nil
 }

@@ -59,7 +59,7 @@ func TestFilesOfOtherPrograms(t *testing.T) {
 		{file: ",id,v\n0,a,Lee, Ann", opts: skip, err: "needs quotes"},
 		{file: "id,v,\na,Lee, Ann", opts: skip, err: "needs quotes"},
 
-		{file: fromR, opts: csvfile.Options{SkipUnknown: true, Missing: "NA"}, want: []any{nil, "NA"}},
+		{file: fromR, opts: csvfile.Options{SkipUnknown: true, Missing: []string{"NA"}}, want: []any{nil, "NA"}},
 		{file: fromR, opts: csvfile.Options{SkipUnknown: true, Types: map[string]csvfile.Type{"v": csvfile.Text}}, want: []any{"NA", "NA"}},
 		{file: fromR, opts: skip, err: `line 2, column "v": the value may stand for a missing one; to read it as a blank, set -missing "NA"; to store`},
 		{file: "id,v\na,\\N", opts: bools, err: `-missing "\N"`},
@@ -93,4 +93,68 @@ func TestAnExportQuotesALeadingMark(t *testing.T) {
 	assert.Must(t, csvfile.Write(&file, []string{"v", "id"}, rowsOf("\ufeffx"), false))
 
 	assert.Equal(t, assert.Value(read(file.String(), nil, csvfile.Options{}))[0], any("\ufeffx"))
+}
+
+func TestEncodingsHaveTheirUsualNames(t *testing.T) {
+	t.Parallel()
+	tests := []struct{ name, file, want string }{
+		{"cp932", "\x8eR\x93c\x87@", "山田①"},
+		{"CP936", "\xd5\xc5\xc8\xfd", "张三"},
+		{"cp949", "\xb1\xe8\x8cc", "김똠"},
+		{"euc_kr", "\xb1\xe8", "김"},
+		{"latin-1", "Zo\xeb \x80", "Zoë €"},
+		{"latin_1", "Zo\xeb \x80", "Zoë €"},
+		{"iso-8859-1", "Zo\xeb \x80", "Zoë €"},
+		{"latin-9", "\xa4", "€"},
+		{"cp437", "Zo\x89 \x9b", "Zoë ¢"},
+		{"cp850", "Zo\x89 \x9b", "Zoë ø"},
+		{"850", "\x9b", "ø"},
+		{"1252", "\x80", "€"},
+	}
+
+	for _, tt := range tests {
+		if got, err := csvfile.ReadText(strings.NewReader(tt.file), tt.name); err != nil || got != tt.want {
+			t.Errorf("%s: got %q, %v, want %q", tt.name, got, err, tt.want)
+		}
+	}
+
+	for _, name := range []string{"ansi", "cp", "utf-7"} { // IANA has registered the last, but x/text cannot read it.
+		_, err := csvfile.ReadText(strings.NewReader("id"), name)
+		assert.Contains(t, fmt.Sprint(err), "no such encoding")
+	}
+}
+
+func TestMissingValues(t *testing.T) {
+	t.Parallel()
+	const (
+		allQuoted = `"id","v"` + "\n" + `"a","NULL"` + "\n" + `"b",`
+		fromR     = `"id","v"` + "\n" + `"a","NA"` + "\n" + `"b",NA`
+		ambiguous = `line 2, column "v": the value is one that -missing names, but it has quotes; set -quoted-missing blank`
+	)
+	tests := []struct {
+		file, quoted, declared string
+		stored                 []any
+		want                   []any
+		err                    string
+	}{
+		{file: "id,v\na,NA\nb,NULL\nc,x", want: []any{nil, nil, "x"}},
+		{file: fromR, want: []any{"NA", nil}},
+		{file: fromR, quoted: "blank", want: []any{nil, nil}},
+		{file: fromR, declared: "int,optional", err: ambiguous},
+		{file: allQuoted, err: ambiguous},
+		{file: allQuoted, stored: []any{"NULL"}, err: ambiguous},
+		{file: allQuoted, quoted: "blank", want: []any{nil, nil}},
+		{file: allQuoted, quoted: "blank", declared: "int,optional", want: []any{nil, nil}},
+		{file: allQuoted, quoted: "text", want: []any{"NULL", nil}},
+		{file: "id,v\n" + `"a","NULL"`, err: ambiguous},
+		{file: "id,v\n" + `"a","x"`, want: []any{"x"}},
+	}
+
+	for _, tt := range tests {
+		opts := csvfile.Options{Missing: []string{"NA", "NULL"}, QuotedMissing: tt.quoted, Declared: map[string]string{"v": tt.declared}}
+		got, err := read(tt.file, rowsOf(tt.stored...), opts)
+		if !reflect.DeepEqual(got, tt.want) || !strings.Contains(fmt.Sprint(err), tt.err) {
+			t.Errorf("%+v: got %#v, %v", tt, got, err)
+		}
+	}
 }

@@ -71,8 +71,12 @@ type Options struct {
 	Decimal string
 	// Dates is "day-first", "month-first", or "" to accept only dates whose order is clear.
 	Dates string
-	// Missing is what the file has for a missing value, such as NA. With quotes it is text.
-	Missing string
+	// Missing is what the file has for missing values, such as NA. None of them is "".
+	Missing []string
+	// QuotedMissing is what one of Missing is if it has quotes: "blank", "text", or "" for text unless every field has quotes.
+	QuotedMissing string
+	// OneHeader accepts rows that resemble the header, unless they name all its columns.
+	OneHeader bool
 	// Trim removes the spaces around every value.
 	Trim bool
 	// SkipUnknown ignores the columns that the table lacks, and those without a header before the last that has one.
@@ -88,6 +92,7 @@ type Parser struct {
 	// Whether some number of the file can only be read with a decimal point, or only with a comma.
 	sawPoint, sawComma bool
 	quotesMarkText     bool
+	quotesEveryField   bool // false if the options name no missing values
 }
 
 // column has a column's type according to the options, the program, the stored rows and the file.
@@ -99,6 +104,7 @@ type column struct {
 // NewParser finds the types of the columns from the rows that the table has, and from the file.
 func NewParser(f *File, stored []sheets.Row) (*Parser, error) {
 	p := &Parser{file: f, columns: make([]column, len(f.Columns)), decimal: f.opts.Decimal, quotesMarkText: f.quotesMarkText()}
+	p.quotesEveryField = len(f.opts.Missing) > 0 && f.quotesEveryField()
 	for i, name := range f.Columns {
 		c := &p.columns[i]
 		c.asked, c.constraint = f.opts.Types[name], newConstraint(f, name, stored)
@@ -152,6 +158,8 @@ func (p *Parser) Cell(r Record, i int, old any) (any, error) {
 	c := p.columns[i]
 	cell, err := p.cell(c, p.field(r, i), old)
 	switch {
+	case p.file.hasQuotedMark(r, i) && (err != nil || p.quotesEveryField):
+		err = errQuotedMark
 	case err == nil && cell != nil && cell == old: // Nothing is written.
 	case p.file.MayBeMissing(r, i) && (err != nil || c.asked == "" && p.file.quotesHeader()):
 		err = missingError(r.Fields[i], p.file.Columns[i], err == nil)

@@ -29,12 +29,14 @@ func (s *scanner) next() (Record, error) {
 		line, empty := s.line, true
 		fields = fields[:0]
 		var quoted []int
+		bare := false
 		for more := true; more; s.rest, more = s.cutDelimiter(s.rest) {
 			hasQuotes := strings.HasPrefix(s.rest, `"`)
 			field, err := s.field()
 			if hasQuotes && !needsQuotes(field) {
 				quoted = append(quoted, len(fields))
 			}
+			bare = bare || !hasQuotes && !blank(field)
 			switch {
 			case len(field) > maxFieldBytes:
 				err = errors.New("the value is longer than a cell holds")
@@ -48,7 +50,7 @@ func (s *scanner) next() (Record, error) {
 		}
 		s.rest = strings.TrimPrefix(strings.TrimPrefix(s.rest, "\r"), "\n")
 		if s.line++; !empty {
-			return Record{line, fields, quoted}, nil
+			return Record{line, fields, quoted, bare}, nil
 		}
 	}
 	return Record{}, nil
