@@ -291,3 +291,24 @@ func TestAPartUnderAnotherNameIsRefused(t *testing.T) {
 
 	assert.ErrorContains(t, assert.Err(kindOn(bucket.Do, everyWrite).Rows(t.Context(), "k")), "content of another object")
 }
+
+// This is the backup of docs/s3.md. Between its two steps, a larger index replaces those of the copied head.
+func TestABackupOfHeadsAndThenPartsIsWhole(t *testing.T) {
+	t.Parallel()
+	bucket := newInstantFake()
+	engine := kindOn(bucket.Do, everyWrite)
+	ids := fill(t, engine, "id", 250, 1)
+
+	const head = "goferry/kinds/test/heads/k"
+	copied := bucket.Objects()[head]
+	fill(t, engine, "later", 10, 1)
+	clean(t, bucket)
+
+	backup := bucket.Objects()
+	backup[head] = copied
+	bucket.Restore(backup)
+	clean(t, bucket)
+
+	assert.EqualSlices(t, assert.Value(kindOn(bucket.Do, everyWrite).Present(t.Context(), "k", ids)), ids)
+	assert.EqualSlices(t, holding(bucket, "later"), nil)
+}

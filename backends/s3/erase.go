@@ -52,15 +52,15 @@ func (o objects) erasePart(ctx context.Context, h *format.Head, p format.Part) (
 	return err
 }
 
-// neededParts returns the parts of h and the segments of its indexes, by ID, if they have a row that is not gone.
+// neededParts returns the parts of h and their leaves, by ID, if they have a row that is not gone.
 func (o objects) neededParts(ctx context.Context, h *head) (map[string]format.Part, error) {
-	segments, err := o.segmentsOf(ctx, &h.Head, h.Parts...)
+	leaves, err := o.leavesOf(ctx, &h.Head, h.Parts)
 	if err != nil {
 		return nil, err
 	}
 
 	needed := map[string]format.Part{}
-	for _, p := range slices.Concat(h.Parts, segments) {
+	for _, p := range slices.Concat(h.Parts, leaves) {
 		if h.Gone.Left(p.Rows) > 0 {
 			needed[p.ID] = p
 		}
@@ -68,7 +68,7 @@ func (o objects) neededParts(ctx context.Context, h *head) (map[string]format.Pa
 	return needed, nil
 }
 
-// loosePart is a part that an update has stored or replaced.
+// loosePart is a part that an update has stored.
 type loosePart struct {
 	life string
 	format.Part

@@ -40,7 +40,7 @@ func crashingAt(bucket *fakebucket.Bucket, n int) fakebucket.Func {
 	}
 }
 
-func TestCleanFinishesAnErasureAfterACrashAtAnyRequest(t *testing.T) {
+func TestErasureInABucket_AfterACrashAtAnyRequest(t *testing.T) {
 	t.Parallel()
 
 	removals := map[string]func(*testing.T, durable.Engine, backends.Fence) error{
@@ -231,7 +231,7 @@ func TestCleanSparesAKeyThatIsCreatedAgain(t *testing.T) {
 	})
 }
 
-func TestDeleteErasesOlderVersions(t *testing.T) {
+func TestErasureInABucket_WithVersions(t *testing.T) {
 	for name, atDeletion := range map[string]fakebucket.Versioning{"enabled": fakebucket.Enabled, "suspended": fakebucket.Suspended} {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			bucket := newInstantFake()
@@ -365,7 +365,7 @@ func TestPagesAndExpiryAtEveryLevel(t *testing.T) {
 
 	bucket := newInstantFake()
 	ids := fill(t, kindOn(bucket.Do, everyWrite), "id", 290, 3)
-	assert.Equal(t, len(holding(bucket, "/parts/")), 289+3)
+	assert.Equal(t, len(holding(bucket, "/parts/")), 289+3+16)
 
 	first := 0
 	for _, cutoff := range []int{1, 100, 800, rows} {

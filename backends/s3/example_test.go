@@ -29,9 +29,9 @@ func deposit(balance int, d Deposit) (int, Receipt, error) {
 func yourClient() *sdk.Client { return fakeClient(newInstantFake().Do) }
 
 func Example() {
-	ctx := context.Background()
+	ctx, client := context.Background(), yourClient()
 
-	db, err := s3.Open(ctx, yourClient(), "ledger", s3.Config{})
+	db, err := s3.Open(ctx, client, "ledger", s3.Config{})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -104,6 +104,6 @@ func (o objects) segmentsForPage(ctx context.Context, h *format.Head, r rowstore
 		return chosen
 	}
 
-	segments, err := o.segmentsOf(ctx, h, enough(h.Parts)...)
-	return enough(segments), err
+	leaves, err := o.leavesOf(ctx, h, enough(h.Parts))
+	return enough(slices.DeleteFunc(leaves, isIndex)), err
 }

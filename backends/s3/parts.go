@@ -96,10 +96,11 @@ func (o objects) readIndex(ctx context.Context, h *format.Head, p format.Part) (
 	return index, err
 }
 
-// segmentsOf returns the segments of parts in their order, also those whose rows are all gone.
-func (o objects) segmentsOf(ctx context.Context, h *format.Head, parts ...format.Part) ([]format.Part, error) {
+// leavesOf returns the segments among parts, and what the indexes among them refer to, also if all its rows are gone.
+// The segments are in their order.
+func (o objects) leavesOf(ctx context.Context, h *format.Head, parts []format.Part) ([]format.Part, error) {
 	// Levels never rise, so the indexes come first.
-	joined := slices.IndexFunc(parts, func(p format.Part) bool { return p.Level == 0 })
+	joined := slices.IndexFunc(parts, isSegment)
 	if joined < 0 {
 		joined = len(parts)
 	}
@@ -109,12 +110,16 @@ func (o objects) segmentsOf(ctx context.Context, h *format.Head, parts ...format
 		return nil, err
 	}
 
-	var segments []format.Part
+	var leaves []format.Part
 	for _, index := range indexes {
-		segments = append(segments, index.Segments...)
+		leaves = append(leaves, index.Segments...)
+		leaves = append(leaves, index.Replaced...)
 	}
-	return append(segments, parts[joined:]...), nil
+	return append(leaves, parts[joined:]...), nil
 }
+
+func isSegment(p format.Part) bool { return p.Level == 0 }
+func isIndex(p format.Part) bool   { return p.Level > 0 }
 
 // rowsIn returns the wanted rows of the segments and of the tail, in that order.
 func (o objects) rowsIn(ctx context.Context, h *format.Head, segments []format.Part, wanted func(format.Row) bool) ([]format.Row, error) {
@@ -171,6 +176,10 @@ func (o objects) join(ctx context.Context, d *draft, parts []format.Part) (forma
 	index := format.Join(indexes)
 
 	first, last := parts[0], parts[len(parts)-1]
+	if first.Level > 0 {
+		index.Replaced = slices.Clone(parts)
+	}
+
 	joined := d.newPart(first.Level+1, format.Span{first.Rows[0], last.Rows[1]})
 	err = o.bucket.Create(ctx, o.names.Part(d.Life, joined), index.Encode(joined))
 	if err != nil {
@@ -178,9 +187,6 @@ func (o objects) join(ctx context.Context, d *draft, parts []format.Part) (forma
 	}
 
 	o.rememberIndex(&d.Head, joined, index)
-	if first.Level > 0 {
-		d.loose = append(d.loose, parts...)
-	}
 	return joined, nil
 }
 

@@ -135,16 +135,16 @@ func (r *removal) erase(ctx context.Context, after *head) error {
 	erase := func(p format.Part) error { return r.erasePart(ctx, &after.Head, p) }
 
 	parts := withLosses(r.before.Parts)
-	segments, err := r.segmentsOf(ctx, &r.before.Head, parts...)
-	if errors.Is(err, errMissing) { // Another write has removed or replaced an index, so only a listing finds its segments.
+	leaves, err := r.leavesOf(ctx, &r.before.Head, parts)
+	if errors.Is(err, errMissing) { // Another removal has erased an index, so only a listing finds its segments.
 		return notErased("the rows are removed", r.collectParts(ctx))
 	}
 
 	if err == nil {
-		err = bucket.Each(withLosses(segments), erase)
+		err = bucket.Each(withLosses(leaves), erase)
 	}
 	if err == nil {
-		err = bucket.Each(slices.DeleteFunc(parts, func(p format.Part) bool { return p.Level == 0 }), erase)
+		err = bucket.Each(slices.DeleteFunc(parts, isSegment), erase)
 	}
 	return notErased("the rows are removed", err)
 }

@@ -95,8 +95,7 @@ type DB struct {
 // writes that the server must refuse.
 //
 // client keeps its region, endpoint, credentials and checksum settings, and you may go on using it. The store switches off
-// the SDK's retries for its own requests, and retries them itself. The client's HTTPClient must not retry either: the
-// store has to know of a lost reply, or it can report a stored write as a conflict.
+// the SDK's retries for its own requests, and retries them itself.
 func Open(ctx context.Context, client *sdk.Client, bucketName string, config Config) (*DB, error) {
 	db, err := newDB(client, bucketName, config)
 	if err != nil {

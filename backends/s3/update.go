@@ -35,7 +35,7 @@ type draft struct {
 
 	// needsMarker asks for a new marker, which sets Marker.
 	needsMarker bool
-	// loose are the parts that the attempt has stored or replaced. Depending on its outcome, the key may not need them.
+	// loose are the parts that the attempt has stored. The key does not need them unless it lands.
 	loose []format.Part
 }
 

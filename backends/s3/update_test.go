@@ -52,7 +52,7 @@ func copies(r *http.Request) func(context.Context) *http.Request {
 	}
 }
 
-func TestALostReplyIsASuccessOnlyIfTheHeadProvesIt(t *testing.T) {
+func TestProvedWrites_AfterALostReply(t *testing.T) {
 	tests := map[string]struct {
 		meanwhile func(*testing.T, durable.Engine)
 		want      error
@@ -106,7 +106,7 @@ func TestALostReplyDoesNotCreateADeletedKeyAgain(t *testing.T) {
 	}
 }
 
-func TestAWriteThatAProxyRepeatsIsNoConflict(t *testing.T) {
+func TestProvedWrites_BehindAProxyThatResends(t *testing.T) {
 	for between, want := range map[int]error{0: nil, 1: nil, 40: backends.ErrUnknown} {
 		assert.RunInBubble(t, fmt.Sprint(between), func(t *testing.T) {
 			bucket := newInstantFake()

@@ -30,9 +30,12 @@ var errOtherPart = errors.New("it has the content of another object")
 
 // Index says which of some segments may have an ID. It is never modified.
 //
-// The header of its object has its ID and the segments, and its one field has the entries in big-endian order.
+// The header of its object has its ID and its parts, and its one field has the entries in big-endian order.
 type Index struct {
 	Segments []Part
+	// Replaced are the smaller indexes that this one has replaced. They stay as long as their rows, because a backup may
+	// have a head that refers to them.
+	Replaced []Part
 	// entries ascend. Each has the [Digest] of an ID, and in its lowest byte a position in Segments.
 	entries []uint64
 }
@@ -40,6 +43,7 @@ type Index struct {
 type indexHeader struct {
 	ID       string `json:"id"`
 	Segments []Part `json:"segments"`
+	Replaced []Part `json:"replaced,omitempty"`
 }
 
 const (
@@ -101,7 +105,7 @@ func (x *Index) Candidates(digest Digest) iter.Seq[Part] {
 func (x *Index) Encode(p Part) []byte {
 	size := entrySize * len(x.entries)
 
-	text := binary.AppendUvarint(beginFrame("index", indexHeader{p.ID, x.Segments}, size), uint64(size))
+	text := binary.AppendUvarint(beginFrame("index", indexHeader{p.ID, x.Segments, x.Replaced}, size), uint64(size))
 	for _, entry := range x.entries {
 		text = binary.BigEndian.AppendUint64(text, entry)
 	}
@@ -123,5 +127,5 @@ func DecodeIndex(p Part, text []byte) (*Index, error) {
 	for i := range entries {
 		entries[i] = binary.BigEndian.Uint64(encoded[i*entrySize:])
 	}
-	return &Index{Segments: header.Segments, entries: entries}, nil
+	return &Index{Segments: header.Segments, Replaced: header.Replaced, entries: entries}, nil
 }
