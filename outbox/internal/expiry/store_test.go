@@ -197,7 +197,9 @@ func (s *store) PageRows(ctx context.Context, key string, r rowstore.Range) ([]r
 		slices.Reverse(rows)
 	}
 
-	rows = rows[:min(r.Limit, len(rows))]
+	if r.Limit > 0 {
+		rows = rows[:min(r.Limit, len(rows))]
+	}
 	s.noteReply(rows)
 	return rows, err
 }
