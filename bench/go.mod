@@ -5,11 +5,15 @@ module github.com/goferry/goferry/bench
 go 1.26.0
 
 require (
+	github.com/aws/aws-sdk-go-v2 v1.52.2
+	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.10
+	github.com/aws/smithy-go v1.35.1
 	github.com/failsafe-go/failsafe-go v0.9.8
 	github.com/goferry/goferry v1.999.0-local
 	github.com/goferry/goferry/backends/etcd v1.999.0-local
 	github.com/goferry/goferry/backends/etcd/etcdtest v1.999.0-local
 	github.com/goferry/goferry/backends/postgres v1.999.0-local
+	github.com/goferry/goferry/backends/s3 v1.999.0-local
 	github.com/goferry/goferry/backends/sqlite v1.999.0-local
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/shirou/gopsutil/v4 v4.26.10
@@ -37,6 +41,14 @@ require (
 	cloud.google.com/go/auth v0.24.1 // indirect
 	cloud.google.com/go/auth/oauth2adapt v0.3.1 // indirect
 	cloud.google.com/go/compute/metadata v0.10.0 // indirect
+	github.com/aws/aws-sdk-go-v2/aws/protocol/eventstream v1.8.7 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/configsources v1.5.27 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/endpoints/v2 v2.8.27 // indirect
+	github.com/aws/aws-sdk-go-v2/internal/v4a v1.5.27 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/accept-encoding v1.13.37 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/checksum v1.11.28 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/presigned-url v1.14.27 // indirect
+	github.com/aws/aws-sdk-go-v2/service/internal/s3shared v1.21.9 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/bits-and-blooms/bitset v1.24.4 // indirect
 	github.com/cenkalti/backoff/v5 v5.0.3 // indirect
@@ -76,6 +88,7 @@ require (
 	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
 	github.com/sirupsen/logrus v1.9.4 // indirect
 	github.com/soheilhy/cmux v0.1.5 // indirect
+	github.com/sourcegraph/conc v0.3.0 // indirect
 	github.com/spf13/pflag v1.0.10 // indirect
 	github.com/tklauser/go-sysconf v0.4.0 // indirect
 	github.com/tklauser/numcpus v0.12.0 // indirect
@@ -121,6 +134,7 @@ replace (
 	github.com/goferry/goferry/backends/etcd => ../backends/etcd
 	github.com/goferry/goferry/backends/etcd/etcdtest => ../backends/etcd/etcdtest
 	github.com/goferry/goferry/backends/postgres => ../backends/postgres
+	github.com/goferry/goferry/backends/s3 => ../backends/s3
 	github.com/goferry/goferry/backends/sheets => ../backends/sheets
 	github.com/goferry/goferry/backends/sqlite => ../backends/sqlite
 )

@@ -66,6 +66,7 @@ replace (
 	github.com/goferry/goferry/backends/etcd => ../../backends/etcd
 	github.com/goferry/goferry/backends/etcd/etcdtest => ../../backends/etcd/etcdtest
 	github.com/goferry/goferry/backends/postgres => ../../backends/postgres
+	github.com/goferry/goferry/backends/s3 => ../../backends/s3
 	github.com/goferry/goferry/backends/sheets => ../../backends/sheets
 	github.com/goferry/goferry/backends/sqlite => ../../backends/sqlite
 	github.com/goferry/goferry/bench => ..
