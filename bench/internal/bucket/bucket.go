@@ -65,7 +65,7 @@ func cell(r suite.Result, contender, figure string) string {
 	failed := r.Count(contender, percentFailed).Median()
 
 	switch {
-	case figure == percentFailed && failed == 0:
+	case median.Median() == 0:
 		return "0"
 	case figure == percentFailed:
 		return fmt.Sprintf("%.1f", failed)

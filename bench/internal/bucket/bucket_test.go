@@ -59,7 +59,7 @@ func TestTheCheckFindsWrongLines(t *testing.T) {
 	}
 }
 
-// The rounds are those of the published table. In virtual time, a rate or a wait only sums up the latencies of requests.
+// The scenes are those of the published table. In virtual time, a rate or a wait only sums up the latencies of requests.
 func TestTheStoreReachesItsTargets(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -78,12 +78,17 @@ func TestTheStoreReachesItsTargets(t *testing.T) {
 		"idle":            {atMost(requestsPerMinute, 2)},
 	}
 
+	// The jitter of retries has no seed. In these scenes it makes a single round miss its target so often that a median of
+	// three would fail the test by chance.
+	moreRounds := map[string]int{"eight processes": 15, "quota": 15}
+
 	for name, targets := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
+			rounds := max(Section.Rounds, moreRounds[name])
 			figures := map[string]suite.Rounds{}
-			for n := range Section.Rounds {
+			for n := range rounds {
 				got := runner.InBubble(t, round{Scene: name, Contender: bundledStore, Seed: uint64(1 + n)})
 				for figure, value := range got.Counts {
 					figures[figure] = append(figures[figure], value)
@@ -92,7 +97,7 @@ func TestTheStoreReachesItsTargets(t *testing.T) {
 
 			for _, want := range targets {
 				got := figures[want.figure]
-				assert.Equal(t, len(got), Section.Rounds)
+				assert.Equal(t, len(got), rounds)
 
 				t.Logf("%s: %s", want.figure, got.WithRange())
 				if !want.isMetBy(got.Median()) {

@@ -13,14 +13,14 @@ import (
 
 const (
 	idleKeys    = 20
-	idleMinutes = 10
+	idleSeconds = 300
 
 	expiringKeys = 1000
 )
 
 // measureIdleness counts the requests of a process that has written some keys, and gets no more inputs.
 func measureIdleness(r round, bucket *remote) (sample load.Sample, err error) {
-	minutes := r.scaled(idleMinutes)
+	lasts := time.Duration(r.scaled(idleSeconds)) * time.Second
 
 	err = r.withProcesses(bucket, 1, func(processes []process) error {
 		if err := createKeys(processes[0], idleKeys); err != nil {
@@ -28,10 +28,10 @@ func measureIdleness(r round, bucket *remote) (sample load.Sample, err error) {
 		}
 
 		bucket.resetCounts()
-		time.Sleep(time.Duration(minutes) * time.Minute)
+		time.Sleep(lasts)
 		all := bucket.TakeCounts()
 
-		sample.Counts = map[string]float64{requestsPerMinute: float64(all.Get+all.Put+all.List+all.Delete) / float64(minutes)}
+		sample.Counts = map[string]float64{requestsPerMinute: float64(all.Get+all.Put+all.List+all.Delete) / lasts.Minutes()}
 		return nil
 	})
 	return sample, err

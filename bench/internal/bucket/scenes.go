@@ -31,7 +31,12 @@ type scene struct {
 	measure func(round, *remote) (load.Sample, error)
 }
 
-var everyContender = []string{objectPerRow, byHand, bundledStore}
+var (
+	everyContender = []string{objectPerRow, byHand, bundledStore}
+
+	// withoutRowTable is for scenes in which an object per row would take too much CPU time.
+	withoutRowTable = []string{byHand, bundledStore}
+)
 
 var scenes = []scene{
 	{
@@ -50,7 +55,7 @@ var scenes = []scene{
 		measure: traffic{processes: 3, keys: 1, perSecond: 100}.measure,
 	},
 	{
-		name: "eight processes", title: "8 processes on one key", contenders: everyContender,
+		name: "eight processes", title: "8 processes on one key", contenders: withoutRowTable,
 		figures: []string{percentFailed},
 		measure: traffic{processes: 8, keys: 1, perSecond: 100}.measure,
 	},
@@ -70,7 +75,7 @@ var scenes = []scene{
 		measure: traffic{processes: 1, keys: 40, perSecond: 60, faults: fakebucket.Faults{PutsPerSecond: 20}}.measure,
 	},
 	{
-		name: "growth", title: "After 300,000 rows", contenders: []string{byHand, bundledStore},
+		name: "growth", title: "After 300,000 rows", contenders: withoutRowTable,
 		figures: []string{firstInput},
 		measure: measureGrowth,
 	},
