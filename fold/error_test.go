@@ -149,8 +149,25 @@ func TestAnErrorOmitsOnlyTheValuesThatADriverQuotes(t *testing.T) {
 		`Error 1366 (HY000): Incorrect integer value: '<secret>' for column 'cents' at row 1`,
 		`Error 1292 (22007): Truncated incorrect DOUBLE value: '<secret>'`,
 		`write exception: write errors: [E11000 duplicate key error index: card_1 dup key: {< card: "secret" >}]`,
+		`write exception: write errors: [Document failed validation: {"details": {"operatorName": "maxItems","consideredValue": <["secret"]}>}]`,
+		`write exception: write errors: [Can't extract geo keys: {< _id: "secret", at: { lat: 98 } >} out of bounds]`,
+		`bulk write exception: write errors: [Document failed validation: {<"failingDocumentId": "a","details": {}}, E11000 dup key: { _id: "b" >}]`,
+		`error decoding key cents: <98765432100> overflows int32`,
+		`pq: time zone "<secret>" not recognized (22023)`,
+		`pq: "<98765e999>" is out of range for type double precision (22003)`,
+		`can't scan into dest[0]: cannot convert <&{9876543 -2 false finite true}> to integer`,
+		`can't scan into dest[0] (col: cents): cannot losslessly convert <98765.5> to int64`,
+		`can't scan into dest[0] (col: body): json: cannot unmarshal number <98765.43> into Go struct field .Cents of type int`,
+		`can't scan into dest[0] (col: id): <cannot parse UUID secret>`,
+		`sql: Scan error on column index 1, name "cents": <can't convert secret to decimal>`,
+		`sql: converting argument $1 type: <secret is no card number>`,
 
 		`ERROR: value too long for type character varying(20) (SQLSTATE 22001)`,
+		`ERROR: character with byte sequence 0xe2 0x82 0xac in encoding "UTF8" has no equivalent in encoding "LATIN1" (SQLSTATE 22P05)`,
+		`pq: invalid byte sequence for encoding "UTF8": 0x00 (22021)`,
+		`sql: converting argument $1 type: unsupported type main.Card, a struct`,
+		`can't scan into dest[0] (col: body): json: cannot unmarshal string into Go struct field .Cents of type int`,
+		`can't scan into dest[0] (col: body): cannot scan NULL into *string`,
 		`ERROR: relation "entry" does not exist (SQLSTATE 42P01)`,
 		`ERROR: syntax error at or near "WHERE" (SQLSTATE 42601)`,
 		`pq: null value in column "body" violates not-null constraint`,
@@ -175,4 +192,13 @@ func TestAnErrorOmitsAReasonThatRepeatsTheValue(t *testing.T) {
 	err := &fold.Error{Phase: fold.Writing, Attempts: 1, Err: cause}
 
 	assert.Equal(t, err.Error(), "fold: write (attempts: 1): unable to encode ... into binary format for int2 (OID 21)")
+}
+
+func TestAnErrorKeepsTheRuleOfAValidatorBetweenItsValues(t *testing.T) {
+	t.Parallel()
+	const message = `write exception: write errors: [Document failed validation: ` +
+		`{"failingDocumentId": %s,"details": {"propertyName": "notes","consideredValue": %s}]`
+	err := &fold.Error{Phase: fold.Writing, Attempts: 1, Err: fmt.Errorf(message, `"ann"`, `["secret"]}`)}
+
+	assert.Equal(t, err.Error(), "fold: write (attempts: 1): "+fmt.Sprintf(message, "...", "..."))
 }

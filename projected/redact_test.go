@@ -35,6 +35,7 @@ func TestRedact(t *testing.T) {
 		{"错误: a@example.com (SQLSTATE 22P02)", withheld + " (SQLSTATE 22P02)"},
 		{"Error 1062 (23000): Duplicate entry 'a@example.com' for key 'u'", "database error 1062"},
 		{`sql: Scan error on column index 0, name "n": converting driver.Value type string ("a@example.com")`, "unable to scan a value"},
+		{"error decoding key cents: 98765432100 overflows int32", "unable to decode a value"},
 		{"too\tlong\n\x1b[2J", "too long [2J"},
 	}
 	for _, kept := range []string{

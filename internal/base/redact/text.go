@@ -8,9 +8,7 @@ import (
 )
 
 var (
-	// postgresError matches a server error as pgx or lib/pq formats it, and all text after it, which may be the
-	// error's detail. The severity, such as ERROR, may be in another language. The SQLSTATE code may be missing,
-	// because stored error texts are truncated.
+	// postgresError is the message of postgresMessages. Its group is the SQLSTATE code.
 	postgresError = regexp.MustCompile(`(?s)(?:\p{Lu}{4,}|\p{Lo}+|\bpq): .*\(SQLSTATE (\w{5})\).*|\b(?:ERROR|pq): .*`)
 
 	// harmlessMessages are those of a server that name database objects but no values.
@@ -27,35 +25,33 @@ var (
 	// not just at the SQLSTATE code, because a trigger can raise an error with any code.
 	harmlessError = regexp.MustCompile(`^(?:FATAL: [^()]*|ERROR: (?:` + harmlessMessages + `)) \(SQLSTATE \w{5}\)$|` +
 		`^pq: (?:` + harmlessMessages + `|SSL is not enabled on the server|password authentication failed for user "\w+")(?: \(\w{5}\))?$`)
-
-	// driverErrors are the other messages that quote values, with their replacements.
-	driverErrors = []struct {
-		message     *regexp.Regexp
-		replacement string
-	}{
-		{regexp.MustCompile(`(?s)(?:(?:bulk )?write exception: |E11000 ).*`), "MongoDB rejected the write"},
-		{regexp.MustCompile(`(?s)\bError (\d{4})(?: \(\w{5}\))?: .*`), "database error $1"}, // MySQL.
-		{regexp.MustCompile(`(?s)(?:unable to encode (?:a value( as [\w ]+$)?)?|sql: converting argument ).*`), "unable to encode a value$1"},
-		{regexp.MustCompile(`(?s)(?:can't scan into dest|sql: Scan error on column).*`), "unable to scan a value"},
-	}
 )
 
 // Text returns text on one line, without the driver messages that may quote row values.
 func Text(text string) string {
-	text = postgresError.ReplaceAllStringFunc(text, redactPostgresError)
-	for _, driver := range driverErrors {
-		text = driver.message.ReplaceAllString(text, driver.replacement)
+	for _, kind := range messageKinds {
+		if kind.summarize != nil {
+			text = kind.message.ReplaceAllStringFunc(text, kind.summarize)
+		} else {
+			text = kind.message.ReplaceAllString(text, kind.summary)
+		}
 	}
 	return oneLine(text)
+}
+
+// Encoding reports whether text has pgx's message for a value that does not fit its column. If so, safe is the text before
+// that message, and a summary that names only the type of the column.
+func Encoding(text string) (safe string, found bool) {
+	return encodedType.ReplaceAllString(text, "unable to encode a value as $1"), encodedType.MatchString(text)
 }
 
 func oneLine(text string) string {
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 }
 
-// redactPostgresError returns the replacement for a match of postgresError. Of a message that may quote
+// summarizePostgresError returns the replacement for a match of postgresError. Of a message that may quote
 // values, it keeps only the SQLSTATE code.
-func redactPostgresError(message string) string {
+func summarizePostgresError(message string) string {
 	if harmlessError.MatchString(message) {
 		return message
 	}
