@@ -20,6 +20,9 @@ type Observer struct {
 	// BatchEnded is called after each call that returned, panicked or ended its goroutine, with the
 	// context that BatchStarted returned and the error of the call, which is an [InputErrors] if
 	// only some inputs have failed. The callers of the batch get their answers afterwards.
+	//
+	// A transient error of the whole call also matches the error of the call's context, if that had
+	// ended, even if the client's own error does not.
 	BatchEnded func(ctx context.Context, b Batch, err error)
 	// Overdue is called for each batch whose call has not returned within Config.CancelGrace after
 	// its context ended, by its deadline or by Close. Its callers get their errors afterwards. Its
