@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/postgres/internal/columns"
+	"github.com/goferry/goferry/backends/postgres/internal/pgerr"
 	"github.com/goferry/goferry/internal/store/bundled"
 )
 
@@ -22,7 +23,7 @@ var errChangedRow = errors.New("a trigger has changed a row that a step of the s
 // isChangedRow recognizes the failure of [compareRowsQuery]. The same error inside a function has a context.
 func isChangedRow(pgErr *pgconn.PgError) bool {
 	const invalidRowCountInLimit = "2201W"
-	return pgErr.Code == invalidRowCountInLimit && pgErr.Where == ""
+	return pgErr.Code == invalidRowCountInLimit && pgerr.Context(pgErr) == ""
 }
 
 // noteRowsQuery returns a query that notes the digests of rows until the end of the transaction. Its arguments are their

@@ -149,7 +149,7 @@ func TestTableKeepsMoneyInGerman(t *testing.T) {
 	m.checkKeepsAmounts(t, "1.250", "1.250,00 €")
 	m.checkRefuses(t, "12.34")
 
-	t.Run("a table without money in an encoding without the euro", func(t *testing.T) {
+	t.Run("a row without money in an encoding without the euro", func(t *testing.T) {
 		run(t, m.pool, "CREATE DATABASE latin1 ENCODING 'LATIN1' TEMPLATE template0")
 		pool := newPool(t, german.ConnString("latin1")+" client_encoding=UTF8", nil)
 		assert.Must(t, postgres.Migrate(t.Context(), pool, postgres.Config{}))
@@ -159,6 +159,10 @@ func TestTableKeepsMoneyInGerman(t *testing.T) {
 
 		s := stockTable{t: t, store: outbox.OnEngine[movement](assert.Value(openMovements(t.Context(), db)))}
 		assert.Equal(t, s.book("k", "a").Row.Number, 1)
+
+		run(t, pool, db.In("ALTER TABLE SCHEMA.movement ADD unused money, ADD also_unused money[]"))
+		s.store = outbox.OnEngine[movement](assert.Value(openMovements(t.Context(), db)))
+		assert.Equal(t, s.book("k", "b").Row.Number, 2)
 	})
 }
 

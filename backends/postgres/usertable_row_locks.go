@@ -112,7 +112,7 @@ var (
 // namesRow reports whether a lock timeout is about a single row, which is not the key's record. The server names a row only
 // to the first session that waits for it. The others get the same error as for a table or an advisory lock.
 func namesRow(pgErr *pgconn.PgError) bool {
-	innermost, _, hasCaller := strings.Cut(pgErr.Where, "\n")
+	innermost, _, hasCaller := strings.Cut(pgerr.Context(pgErr), "\n")
 
 	switch {
 	case pgErr.Routine == "heap_lock_tuple" || pgErr.Routine == "heapam_tuple_lock": // FOR UPDATE NOWAIT

@@ -9,6 +9,24 @@ import (
 // When the server reads money, it skips the separator of thousands wherever that stands. So a German one takes "12.34" for
 // 1234, and an English one "12,34".
 
+// ThousandsQuery returns the separator for [Layout.SetThousands]. Like every use of money, it fails if the database's encoding
+// lacks the currency symbol. So run it only for a layout that [Layout.UsesMoney].
+const ThousandsQuery = `SELECT coalesce(substring(1234567::money::text FROM '4([.,])567'), '')`
+
+// UsesMoney reports whether a column of money, or of an array of it, has a field.
+func (l *Layout) UsesMoney() bool {
+	return slices.ContainsFunc(l.read, func(c *column) bool { return c.HoldsMoney })
+}
+
+// SetThousands completes a new layout with the result of [ThousandsQuery].
+func (l *Layout) SetThousands(separator string) {
+	for _, c := range l.read {
+		if c.HoldsMoney {
+			c.Thousands = separator
+		}
+	}
+}
+
 // misplaced has, for each separator, an expression for the places in which it cannot separate thousands.
 var misplaced = map[string]*regexp.Regexp{".": misplacedSeparator(`\.`), ",": misplacedSeparator(",")}
 

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable/group"
 	"github.com/goferry/goferry/failure"
+	"github.com/goferry/goferry/internal/base/redact"
 )
 
 var (
@@ -123,7 +125,8 @@ func ViewCause(err error) error {
 	}
 
 	pgErr, fromServer := errors.AsType[*pgconn.PgError](err)
-	if encodeFailure.MatchString(text) || (fromServer && RejectsRow(pgErr)) {
+	_, unencodable := redact.Encoding(text)
+	if unencodable || (fromServer && RejectsRow(pgErr)) {
 		return fmt.Errorf("%w: %w", backends.ErrInvalid, Redact(err))
 	}
 
@@ -149,6 +152,16 @@ func RejectsRow(pgErr *pgconn.PgError) bool {
 
 	// CASE not found, cardinality, triggered data change, WITH CHECK OPTION, and PL/pgSQL.
 	return HasClass(pgErr, "20", "21", "27", "44", "P0")
+}
+
+// loggedParameters matches the end of a context under log_parameter_max_length_on_error, such as
+// "unnamed portal with parameters: $1 = 'a'". The words are translated, and French adds quotation marks.
+var loggedParameters = regexp.MustCompile(`(?s)(?:^|\n)[^\n]*[:：][«\pZ]*\$1 = (?:'|NULL).*`)
+
+// Context returns where the server was when it failed, such as in a function or at a row. Use it in place of pgErr.Where, to
+// which a server that logs parameters adds those of the statement.
+func Context(pgErr *pgconn.PgError) string {
+	return loggedParameters.ReplaceAllString(pgErr.Where, "")
 }
 
 // IsRaised reports whether the error comes from a RAISE, whose author chose its code and message.

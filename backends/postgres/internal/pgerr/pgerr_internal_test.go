@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -78,5 +79,30 @@ func TestClasses(t *testing.T) {
 	}
 	if err := Classify(t.Context(), nil); err != nil {
 		t.Errorf("got %v, want nil", err)
+	}
+}
+
+func TestAContextHasNoLoggedParameters(t *testing.T) {
+	t.Parallel()
+	contexts := []string{
+		"",
+		`while updating tuple (0,1) in relation "invoice"`,
+		"SQL statement \"SELECT 1 WHERE $1 = 'a'\"\nPL/pgSQL function react() line 1 at EXECUTE",
+		"unnamed portal parameter $1 = '...'", // The server could not parse that one.
+	}
+	parameters := []string{
+		"unnamed portal with parameters: $1 = 'a\nPL/pgSQL function ()', $2 = '7'",
+		`portal "p" with parameters: $1 = NULL`,
+		"portail non nommé avec les paramètres : « $1 = 'a' »",
+		"パラメータを持つ無名ポータル: $1 = 'a'",
+	}
+
+	for _, want := range contexts {
+		for _, line := range parameters {
+			where := strings.TrimPrefix(want+"\n"+line, "\n")
+			if got := Context(&pgconn.PgError{Where: where}); got != want {
+				t.Errorf("%q: got %q, want %q", where, got, want)
+			}
+		}
 	}
 }
