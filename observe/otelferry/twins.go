@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 )
@@ -16,32 +17,62 @@ import (
 // Each twin after the first therefore adds a number to the attributes of its gauges. The other instruments get none, so that
 // outboxes which share their attributes on purpose still share most of their series.
 
-// taken has each [series] that a source reports in. It is global, because twins have only their meter in common.
-var taken sync.Map
+// taken has the meters on which sources report in each [series]. It is global, because twins have only their meter in common.
+var taken = struct {
+	sync.Mutex
+	meters map[series][]metric.Meter // An element is nil if [Config.identifiedMeter] is.
+}{meters: map[series][]metric.Meter{}}
 
-// series identifies the gauges that one source reports together.
+// initialMeter is the global meter before otel.SetMeterProvider. From then on it forwards to a meter that compares unequal.
+var initialMeter = otel.Meter(scope)
+
+// series identifies the gauges that one source reports together on a meter.
 type series struct {
-	meter      metric.Meter
 	gauges     string
 	attributes attribute.Distinct
 	number     int
+}
+
+// identifiedMeter returns the meter of c, or nil if a comparison cannot tell where that reports to. Such a meter counts as a
+// twin of every other, because a needless number does less harm than a hidden gauge.
+func (c Config) identifiedMeter() metric.Meter {
+	meter := c.meter()
+	if !reflect.ValueOf(meter).Comparable() || meter == initialMeter {
+		return nil
+	}
+	if meter != c.meter() { // The provider returns a new instance each time.
+		return nil
+	}
+	return meter
 }
 
 // takeSeries takes the lowest number with which no other source reports these gauges under the meter and the attributes of c.
 // It returns the option that adds the number to a measurement, and the function that frees it.
 func (c Config) takeSeries(gauges string) (number metric.MeasurementOption, free func()) {
 	attributes := attribute.NewSet(slices.Clone(c.Attributes)...) // NewSet sorts its argument.
-	s := series{gauges: gauges, attributes: attributes.Equivalent()}
+	s := series{gauges: gauges, attributes: attributes.Equivalent(), number: 1}
 
-	// Meters that cannot be compared count as one. A needless number does less harm than a hidden gauge.
-	if meter := c.meter(); reflect.ValueOf(meter).Comparable() {
-		s.meter = meter
+	meter := c.identifiedMeter()
+	isTwin := func(other metric.Meter) bool { return meter == nil || other == nil || other == meter }
+
+	taken.Lock()
+	defer taken.Unlock()
+
+	for slices.ContainsFunc(taken.meters[s], isTwin) {
+		s.number++
 	}
+	taken.meters[s] = append(taken.meters[s], meter)
+	return s.option(), sync.OnceFunc(func() { s.free(meter) })
+}
 
-	for s.number = 1; ; s.number++ {
-		if _, isTaken := taken.LoadOrStore(s, true); !isTaken {
-			return s.option(), sync.OnceFunc(func() { taken.Delete(s) })
-		}
+// free leaves s to the next source on meter.
+func (s series) free(meter metric.Meter) {
+	taken.Lock()
+	defer taken.Unlock()
+
+	taken.meters[s] = slices.DeleteFunc(taken.meters[s], func(other metric.Meter) bool { return other == meter })
+	if len(taken.meters[s]) == 0 {
+		delete(taken.meters, s)
 	}
 }
 

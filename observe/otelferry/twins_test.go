@@ -3,9 +3,12 @@ package otelferry_test
 import (
 	"context"
 	"log/slog"
+	"os"
+	"os/exec"
 	"testing"
 	"time"
 
+	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 
@@ -121,13 +124,55 @@ func (p uncomparableMeters) Meter(name string, options ...metric.MeterOption) me
 	}{Meter: p.MeterProvider.Meter(name, options...)}
 }
 
+// freshMeters gives out a new meter each time.
+type freshMeters struct{ metric.MeterProvider }
+
+func (p freshMeters) Meter(name string, options ...metric.MeterOption) metric.Meter {
+	return &struct{ metric.Meter }{p.MeterProvider.Meter(name, options...)}
+}
+
+// wantTwins reports through first and then through what second returns. The attribute keeps meters that count as twins of all
+// others from numbering the gauges of other tests.
+func wantTwins(t *testing.T, l *listener, first metric.MeterProvider, second func() metric.MeterProvider) {
+	name := []attribute.KeyValue{attribute.String("goferry.name", t.Name())}
+	reportAges(t, otelferry.Config{Meters: first, Attributes: name}, 1)
+	reportAges(t, otelferry.Config{Meters: second(), Attributes: name}, 2)
+
+	lag := "goferry.view.lag{goferry.name=" + t.Name()
+	l.want(t, map[string]string{lag + "}": "1", lag + ",goferry.number=2}": "2"})
+}
+
 func TestMetersNeedNotBeComparable(t *testing.T) {
 	t.Parallel()
 	l := listen()
-	l.Meters = uncomparableMeters{l.Meters}
+	meters := uncomparableMeters{l.Meters}
+	wantTwins(t, l, meters, func() metric.MeterProvider { return meters })
+}
 
-	reportAges(t, l.Config, 1)
-	reportAges(t, l.Config, 2)
+func TestAProviderNeedNotRepeatItsMeter(t *testing.T) {
+	t.Parallel()
+	l := listen()
+	meters := freshMeters{l.Meters}
+	wantTwins(t, l, meters, func() metric.MeterProvider { return meters })
+}
 
-	l.want(t, map[string]string{"goferry.view.lag": "1", "goferry.view.lag{goferry.number=2}": "2"})
+// Only the first otel.SetMeterProvider of a process redirects the earlier meters, so the test needs a process of its own.
+func TestATwinFromBeforeTheGlobalProviderIsNotHidden(t *testing.T) {
+	t.Parallel()
+	const inChild = "OTELFERRY_TEST_CHILD"
+
+	if os.Getenv(inChild) == "" {
+		child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), inChild+"=1")
+		if output, err := child.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, output)
+		}
+		return
+	}
+
+	l := listen()
+	wantTwins(t, l, nil, func() metric.MeterProvider {
+		otel.SetMeterProvider(l.Meters)
+		return nil
+	})
 }
