@@ -1,6 +1,7 @@
 package grid
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,6 +76,9 @@ const (
 	causeCertificate = "the TLS certificate cannot be verified; install the CA certificates (ca-certificates) or set SSL_CERT_FILE"
 	causeDisabled    = "the Sheets API is disabled in the project of the credentials; run gcloud services enable sheets.googleapis.com"
 	causeProject     = "the credentials need a quota project that they may use; run gcloud auth application-default set-quota-project, or set GOOGLE_CLOUD_QUOTA_PROJECT"
+	causeNoProject   = "the project of the credentials, or their quota project, is deleted or misspelled; use another, or restore it"
+	causeSuspended   = "Google has suspended the project of the credentials; see its notice in the Cloud console"
+	causePerimeter   = "VPC Service Controls forbid the request; ask the administrator of the organization's perimeter"
 	causeScope       = "the credentials lack a scope; request " + sheetsv4.SpreadsheetsScope
 	causeNotShared   = "no access; share the spreadsheet with the account's email address as an editor"
 	causeNotFound    = "no such spreadsheet; the id is the part of its URL after /d/"
@@ -111,8 +115,8 @@ func classify(e *googleapi.Error) (Kind, string) {
 		if strings.HasPrefix(e.Message, "This operation is not supported for this document") {
 			return Denied, causeOffice
 		}
-		if lacksQuotaProject(e) {
-			return Denied, causeProject
+		if cause := causeOfReason(e); cause != "" {
+			return Denied, cause
 		}
 		return Refused, ""
 	case http.StatusRequestEntityTooLarge:
@@ -120,15 +124,7 @@ func classify(e *googleapi.Error) (Kind, string) {
 	case http.StatusUnauthorized:
 		return Denied, causeCredentials
 	case http.StatusForbidden:
-		switch {
-		case lacksQuotaProject(e):
-			return Denied, causeProject
-		case strings.Contains(e.Body, `"SERVICE_DISABLED"`):
-			return Denied, causeDisabled
-		case strings.Contains(e.Body, `"ACCESS_TOKEN_SCOPE_INSUFFICIENT"`):
-			return Denied, causeScope
-		}
-		return Denied, causeNotShared
+		return Denied, causeOfForbidden(e)
 	case http.StatusNotFound:
 		return Denied, causeNotFound
 	case http.StatusTooManyRequests:
@@ -137,11 +133,48 @@ func classify(e *googleapi.Error) (Kind, string) {
 	return Unclear, ""
 }
 
-// lacksQuotaProject reports whether the credentials name no project to be billed, or one that is closed to them or
-// deleted. Only the message tells the first case from a disabled API.
-func lacksQuotaProject(e *googleapi.Error) bool {
-	return strings.Contains(e.Body, `"USER_PROJECT_DENIED"`) ||
-		strings.Contains(e.Body, `"SERVICE_DISABLED"`) && strings.Contains(e.Message, "requires a quota project")
+// causeOfForbidden explains status 403. A spreadsheet that is not shared has no reason.
+func causeOfForbidden(e *googleapi.Error) string {
+	reason := reasonOf(e)
+	if reason == "" {
+		return causeNotShared
+	}
+	return cmp.Or(causeOfReason(e), "Google denies the request for the reason "+reason)
+}
+
+// causeOfReason returns the remedy for the reason of e, or "" if there is none.
+func causeOfReason(e *googleapi.Error) string {
+	switch reasonOf(e) {
+	case "SERVICE_DISABLED":
+		if strings.Contains(e.Message, "requires a quota project") { // Only the message tells that from a disabled API.
+			return causeProject
+		}
+		return causeDisabled
+	case "USER_PROJECT_DENIED":
+		return causeProject
+	case "ACCESS_TOKEN_SCOPE_INSUFFICIENT":
+		return causeScope
+	case "CONSUMER_INVALID":
+		return causeNoProject
+	case "CONSUMER_SUSPENDED":
+		return causeSuspended
+	case "SECURITY_POLICY_VIOLATED":
+		return causePerimeter
+	}
+	return ""
+}
+
+// reasonOf returns the reason in the ErrorInfo of e, which is a name from Google's error_reason.proto, or "".
+//
+// apierror.APIError.Reason does not serve: it ignores a body that also has the older field "errors", as those of Sheets do.
+func reasonOf(e *googleapi.Error) string {
+	for _, detail := range e.Details {
+		fields, _ := detail.(map[string]any)
+		if reason, ok := fields["reason"].(string); ok {
+			return reason
+		}
+	}
+	return ""
 }
 
 // transportFailure classifies an error without a response of the Sheets API.

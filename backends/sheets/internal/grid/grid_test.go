@@ -130,7 +130,7 @@ func TestRanges(t *testing.T) {
 	}
 }
 
-func TestAQuotaProjectHasItsOwnRemedy(t *testing.T) {
+func TestEachReasonOfADenialHasItsOwnRemedy(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		status                int
@@ -140,10 +140,19 @@ func TestAQuotaProjectHasItsOwnRemedy(t *testing.T) {
 		{403, "Caller does not have required permission to use project demo.", "USER_PROJECT_DENIED", "set-quota-project"},
 		{400, "Project 'projects/demo' not found or deleted.", "USER_PROJECT_DENIED", "set-quota-project"},
 		{403, "Google Sheets API has not been used in project 1 before or it is disabled.", "SERVICE_DISABLED", "services enable"},
+		{403, "Request had insufficient authentication scopes.", "ACCESS_TOKEN_SCOPE_INSUFFICIENT", "lack a scope"},
+		{403, "Permission denied on resource project demo.", "CONSUMER_INVALID", "deleted or misspelled"},
+		{403, "Permission denied: Consumer 'projects/1' has been suspended.", "CONSUMER_SUSPENDED", "has suspended"},
+		{403, "Request is prohibited by organization's policy.", "SECURITY_POLICY_VIOLATED", "VPC Service Controls"},
+		{403, "Requests from this address are blocked.", "API_KEY_IP_ADDRESS_BLOCKED", "reason API_KEY_IP_ADDRESS_BLOCKED"},
 	}
 
+	// The service sends both forms of an error's details.
+	const form = `{"error": {"code": %d, "message": %q, "errors": [{"reason": "forbidden"}], "details": [
+		{"@type": "type.googleapis.com/google.rpc.Help"}, {"@type": "type.googleapis.com/google.rpc.ErrorInfo", "reason": %q}]}}`
+
 	for _, tt := range tests {
-		body := fmt.Sprintf(`{"error": {"code": %d, "message": %q, "details": [{"reason": %q}]}}`, tt.status, tt.message, tt.reason)
+		body := fmt.Sprintf(form, tt.status, tt.message, tt.reason)
 		_, err := (&answering{status: tt.status, body: body}).client(t).Read(t.Context(), "A1")
 
 		if f, ok := errors.AsType[*grid.Failure](err); !ok || f.Kind != grid.Denied || !strings.Contains(f.Cause, tt.want) {
