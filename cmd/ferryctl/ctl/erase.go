@@ -161,7 +161,7 @@ func deleteKey(ctx context.Context, s *session) error {
 func (s *session) scrub(ctx context.Context, key erase.Key) error {
 	err := erase.Scrub(ctx, key.Engine, storeRetry)
 	if errors.Is(err, bundled.ErrScrubPending) {
-		fmt.Fprintln(s.Root().Writer, "pending: the -wal file keeps copies of erased data while another connection reads;",
+		fmt.Fprintln(s.Root().Writer, "pending: the main file and the -wal file keep copies of erased data while another connection reads;",
 			"after that, a running service removes them within a minute, and so does repeating this command")
 		return nil
 	}

@@ -27,8 +27,8 @@ func TestErasureSaysWhatABackupKeepsPending(t *testing.T) {
 		assert.NoError(t, err)
 		return string(out)
 	}
-	assert.Contains(t, output("trim", "order", "1", "-state-version", "0", "-force"), "\npending: the -wal file")
-	assert.Contains(t, output("delete", "order", "-force"), "\npending: the -wal file")
+	assert.Contains(t, output("trim", "order", "1", "-state-version", "0", "-force"), "\npending: the main file and the -wal file")
+	assert.Contains(t, output("delete", "order", "-force"), "\npending: the main file and the -wal file")
 
 	assert.Must(t, backup.Close())
 	assert.Equal(t, strings.Contains(output("delete", "order", "-force"), "pending"), false)
