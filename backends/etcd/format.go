@@ -40,8 +40,6 @@ func (d *DB) loadFormat(ctx context.Context) (err error) {
 	})
 	d.format, err = schedule.Retry(ctx, retry, d.ensureFormat)
 	switch stored, wanted := d.format.LegacyKind, d.config.LegacyKind; {
-	case errors.Is(err, rpctypes.ErrPermissionDenied) && wanted == "":
-		return nil // The user has access to single kinds only, which was enough for earlier releases.
 	case err != nil:
 		return fmt.Errorf("key %q: %w", d.formatKey(), err)
 	case d.format.Version > formatVersion:

@@ -32,7 +32,7 @@ func enableAuth(t *testing.T, cluster *etcdtest.Cluster) clientv3.Config {
 	return user
 }
 
-// Users who cannot write or even read the format key could open earlier releases, and still can.
+// A user who cannot write the format key can still read. One who cannot read it might misread a newer format, and is refused.
 func TestRestrictedUsers(t *testing.T) {
 	t.Parallel()
 	user := enableAuth(t, start(t, etcdtest.Config{Nodes: 1}))
@@ -47,9 +47,16 @@ func TestRestrictedUsers(t *testing.T) {
 		_, rightErr := admin.RoleGrantPermission(ctx, prefix, prefix, clientv3.GetPrefixRangeEnd(prefix), right)
 		_, grantErr := admin.UserGrantRole(ctx, prefix, prefix)
 		assert.Must(t, errors.Join(userErr, roleErr, rightErr, grantErr))
-		if _, err := newRows(openWith(t, user, etcd.Config{Timeout: storetest.Patience})).Read(ctx, "k"); err != nil {
-			t.Errorf("with access to %s: %v", prefix, err)
+
+		config := etcd.Config{Timeout: storetest.Patience}
+		if prefix == "goferry/" {
+			assert.NoError(t, assert.Err(newRows(openWith(t, user, config)).Read(ctx, "k")))
+			continue
 		}
+
+		_, err := etcd.Open(ctx, user, config)
+		assert.ErrorIs(t, err, rpctypes.ErrPermissionDenied)
+		assert.ErrorContains(t, err, "goferry/format")
 	}
 }
 
