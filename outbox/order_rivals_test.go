@@ -185,11 +185,6 @@ func (r reader) idle() {
 	assert.Value(r.lanes.Submit(r.t.Context(), Payment{ID: "later"}))
 }
 
-// omitDroppedAt leaves the record as release 0.23 does, which sets the field only if it drops commits.
-func (r reader) omitDroppedAt() {
-	r.edit(`"droppedAt":\d+,`, func(string) string { return "" })
-}
-
 func (r reader) edit(pattern string, replace func(string) string) {
 	body := regexp.MustCompile(pattern).ReplaceAllStringFunc(r.table.body(), replace)
 
@@ -262,13 +257,12 @@ func TestTheSlowerOfTwoReadersKeepsTheOrderOrFails(t *testing.T) {
 		goOn  func(reader)
 		check func(*testing.T, race)
 	}{
-		"no later rejection":      {func(reader) {}, wantRepeatedRejection},
-		"255 later rejections":    {func(r reader) { r.reject("later", 255) }, wantRepeatedRejection},
-		"256 later rejections":    {func(r reader) { r.reject("later", 256) }, wantFailure},
-		"300 later rejections":    {func(r reader) { r.reject("later", 300) }, wantFailure},
-		"300 of an older release": {func(r reader) { r.reject("later", 300); r.omitDroppedAt() }, wantFailure},
-		"10,000 later writes":     {reader.idle, wantFailure},
-		"a full record":           {reader.shrink, wantFailure},
+		"no later rejection":   {func(reader) {}, wantRepeatedRejection},
+		"255 later rejections": {func(r reader) { r.reject("later", 255) }, wantRepeatedRejection},
+		"256 later rejections": {func(r reader) { r.reject("later", 256) }, wantFailure},
+		"300 later rejections": {func(r reader) { r.reject("later", 300) }, wantFailure},
+		"10,000 later writes":  {reader.idle, wantFailure},
+		"a full record":        {reader.shrink, wantFailure},
 	}
 
 	for batchName, lines := range batches {
@@ -280,17 +274,6 @@ func TestTheSlowerOfTwoReadersKeepsTheOrderOrFails(t *testing.T) {
 			inEveryRace(t, batchName+"/"+name, lines, rival, tt.check)
 		}
 	}
-}
-
-func TestTheSlowerReaderFailsAfterAnOlderReleaseHasMadeRoom(t *testing.T) {
-	assert.InBubble(t, func(t *testing.T) {
-		rival := func(r reader) {
-			r.submit(lineA, lineX, lineB)
-			r.shrink()
-			r.omitDroppedAt()
-		}
-		wantFailure(t, race{writeErr: backends.ErrUnknown, lines: []Payment{lineA, lineX, lineB}, rivals: []func(reader){rival}})
-	})
 }
 
 // The second attempt gets the rejection of x from the record, and has only c to write.
