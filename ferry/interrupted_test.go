@@ -30,7 +30,8 @@ func TestAnObserverLearnsWhyAContextHasEnded(t *testing.T) {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			observed := make(chan error, 1)
 			observer := ferry.Observer{BatchEnded: func(_ context.Context, _ ferry.Batch, err error) { observed <- err }}
-			f := ferry.Lookup(ferry.Config{Values: ferry.NoValues, Observer: observer}, func(ctx context.Context, _ []int) (map[int]int, error) {
+			config := ferry.Config{Values: ferry.NoValues, Observer: observer}
+			f := ferry.Lookup(config, func(ctx context.Context, _ []int) (map[int]int, error) {
 				<-ctx.Done()
 				return nil, tt.err
 			})

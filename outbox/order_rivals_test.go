@@ -329,7 +329,7 @@ func TestARetryMayAcceptALineThatNoRivalHasRejected(t *testing.T) {
 	}
 }
 
-// Release 0.23 then fails such a retry too, although it takes none of today's commits for its own.
+// A retry that has read no rejection has no other sign of the loss.
 func TestARecordSaysWhenItHasDroppedRejections(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		table := newTable()
