@@ -740,7 +740,7 @@ func told(p *parcel, out int, err error) string {
 		ferry.ErrGoexit: "goexit", ferry.ErrWeight: "weight", errBoom: "boom", errTooMuch: "too much",
 		context.DeadlineExceeded: "deadline", ferry.ErrReentrant: "reentrant", backends.ErrTooLarge: "too large",
 	} {
-		if errors.Is(err, reason) {
+		if errors.Is(errors.Unwrap(err), reason) { // After BatchTimeout, err itself also matches DeadlineExceeded.
 			return fate + name
 		}
 	}
