@@ -26,6 +26,7 @@ type Server struct {
 	Address string
 
 	dir    string
+	ports  []string
 	filer  string
 	cmd    *exec.Cmd
 	exited chan struct{}
@@ -62,6 +63,14 @@ func Start(buckets ...string) (*Server, error) {
 func (s *Server) Stop() error {
 	_ = s.cmd.Process.Kill() // It may have exited.
 	<-s.exited
+
+	// No flag moves these sockets into the server's folder.
+	for _, port := range s.ports {
+		sockets, _ := filepath.Glob("/tmp/seaweedfs-*-grpc-" + port + ".sock")
+		for _, socket := range sockets {
+			_ = os.Remove(socket)
+		}
+	}
 	return os.RemoveAll(s.dir)
 }
 
@@ -73,6 +82,7 @@ func (s *Server) run(program string) error {
 	if err != nil {
 		return err
 	}
+	s.ports = ports
 	s.Address = "127.0.0.1:" + ports[0]
 	s.filer = "http://127.0.0.1:" + ports[2]
 
@@ -123,7 +133,8 @@ func freePorts(n int) (ports []string, err error) {
 	return ports, nil
 }
 
-// await creates the buckets, which are folders of the filer. A file in each makes the server allocate its volumes now.
+// await creates the buckets, which are folders of the filer. A file in each makes the server allocate its volumes now,
+// which takes it 15 seconds after its start.
 func (s *Server) await(buckets []string) error {
 	type request struct{ method, url, body string }
 
