@@ -298,13 +298,14 @@ func TestImportOfMissingValues(t *testing.T) {
 
 func TestImportOfSeveralAndQuotedMissingValues(t *testing.T) {
 	inShop(t, func(s shop) {
-		s.wantImport(0, "3 rows written", "id;note\na;NA\nb;n,a\nc;n\n", "-missing", "NA", "-missing", "n,a")
+		s.wantImport(0, "3 rows written", "id;note\na;NA\nb;-9,99\nc;n\n", "-missing", "NA", "-missing", "-9,99")
 		s.want(0, "a,,,\nb,,,\nc,,,n\n", "export", "-table", "Items")
 		s.wantImport(0, "first in line 2; -missing", "id,note\nc,NULL\n", "-missing", "")
 
 		const quoted = `"id","note"` + "\n" + `"c","NULL"`
 		s.wantImport(1, "it has quotes; set -quoted-missing", quoted, "-missing", "NULL")
 		s.wantImport(2, "blank or text", quoted, "-missing", "NULL", "-quoted-missing", "yes")
+		s.wantImport(2, "repeat the flag", quoted, "-missing", "NA,NULL")
 		s.wantImport(2, "needs -missing", quoted, "-quoted-missing", "blank")
 		s.wantImport(0, "1 unchanged", quoted, "-missing", "NULL", "-quoted-missing", "text")
 		s.wantImport(0, "1 rows written", quoted, "-missing", "NULL", "-quoted-missing", "blank")

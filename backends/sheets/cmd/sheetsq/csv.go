@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +18,9 @@ import (
 )
 
 const versionHeader = "_version"
+
+// listOfMarks matches a comma that is not that of a number, such as -9,99.
+var listOfMarks = regexp.MustCompile(`(^|\D),|,(\D|$)`)
 
 func csvCommands(connect connector) []*cli.Command {
 	table := func() cli.Flag {
@@ -133,6 +137,9 @@ func (s *session) csvOptions(table sheets.Table) (csvfile.Options, error) {
 		opts.Types[column] = t
 	}
 	opts.Missing = slices.DeleteFunc(s.StringSlice("missing"), func(mark string) bool { return mark == "" })
+	if slices.ContainsFunc(opts.Missing, listOfMarks.MatchString) {
+		return opts, usagef("-missing takes one value: repeat the flag, as in -missing NA -missing NULL")
+	}
 	opts.QuotedMissing = s.String("quoted-missing")
 	if !slices.Contains([]string{"", "blank", "text"}, opts.QuotedMissing) {
 		return opts, usagef("-quoted-missing is blank or text")

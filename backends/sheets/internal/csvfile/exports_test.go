@@ -68,7 +68,8 @@ func TestFilesOfOtherPrograms(t *testing.T) {
 		{file: "\ufeffid,v\na,x\n\ufeffid,v\nb,y", err: "line 3 repeats the header"},
 		{file: "id,v\na,x\nV, ID\ny,b", err: "line 3 repeats the header; import joined files one by one"},
 		{file: "id,v,old\na,x,1\nid,v,new\nb,y,2", opts: skip, err: "line 3 repeats the header"},
-		{file: "id,v\nid,x\nb,id", want: []any{"x", "id"}},
+		{file: "id,v\nid,x\nb,id", err: "line 2 looks like a second header"},
+		{file: "id,v\nid,x\nb,id", opts: csvfile.Options{OneHeader: true}, want: []any{"x", "id"}},
 		{file: "\ufeffv,id\nx,a\n\ufeffy,b\n\ufeff\"z\",c\n\ufeff", want: []any{"x", "y", "z"}},
 		{file: "v,id\n\"\ufeffx\",a\n\"y\n\ufeffz\",b", want: []any{"\ufeffx", "y\n\ufeffz"}},
 

@@ -40,11 +40,19 @@ func (f *File) checkNotHeader(r Record) error {
 	switch {
 	case len(f.Columns) > 1 && slices.Equal(r.Fields, f.header.Fields), f.namesAllColumns(r):
 		return fmt.Errorf("line %d repeats the header; import joined files one by one", r.Line)
-	case f.resemblesHeader(r):
+	case f.resemblesHeader(r), f.hasHeaderOfKey(r):
 		return fmt.Errorf("line %d looks like a second header with other columns; import joined files one by one, "+
 			"or set -one-header if the line is data", r.Line)
 	}
 	return nil
+}
+
+// hasHeaderOfKey reports whether the key of r is spelled exactly as its header. That is the only sign of id,phone below id,city.
+func (f *File) hasHeaderOfKey(r Record) bool {
+	if f.opts.OneHeader || len(f.names.others) == 0 || f.Key >= len(r.Fields) {
+		return false
+	}
+	return r.Fields[f.Key] == f.header.Fields[f.Key]
 }
 
 // checkTitles returns an error if the rows above the header are a short file of their own. That happens if a file with
@@ -63,7 +71,7 @@ func (f *File) checkTitles(text string) error {
 }
 
 // resemblesHeader reports whether r is likely to be a header in which columns were added, removed, renamed or moved.
-// One name is never enough, because it may well be a value: ID is the code of Idaho, and id that of Indonesian.
+// One name is not enough for that, because it may well be a value, as ID is the code of Idaho.
 func (f *File) resemblesHeader(r Record) bool {
 	if f.opts.OneHeader {
 		return false

@@ -39,6 +39,8 @@ func TestASecondHeaderWithOtherColumnsIsRefused(t *testing.T) {
 		"renamed and moved":        {first + "phone,id,name\n555,m2,Bo", below},
 		"moved and respelled":      {"id,name,city,born on\nm1,Ann,Leeds,1990\nPhone,ID,Name,City\n555,m2,Bo,York", below},
 		"key renamed":              {first + "member,name,city\nm2,Bo,York", below},
+		"all others renamed":       {first + "id,nombre,ciudad\nm2,Bo,York", below},
+		"one of two renamed":       {"id,city\nm1,Leeds\nid,phone\nm2,555", below},
 		"less":                     {first + "id,city\nm2,York", below},
 		"less, with an empty cell": {first + "id,city,\nm2,York,", below},
 		"another of the table":     {"id,city\nm1,Leeds\nid,Born_On\nm2,1990", below},
@@ -65,7 +67,7 @@ func TestRowsThatResembleAHeaderAreData(t *testing.T) {
 		want      int
 	}{
 		{file: "id,name,city\nID,Idaho,Boise\nm2,Name,ID\nname,Name,NAME", want: 3},
-		{file: "id,name\nid,Indonesian\nm2,name", want: 2},
+		{file: "id,name\nid,Indonesian\nm2,name", oneHeader: true, want: 2},
 		{file: "id,red,green,blue\nr1,red,,blue", want: 1},
 		{file: "ID,Name,Town\nid,name,city\nm1,Ann,Leeds", want: 1},
 		{file: "id,4711\nname,Members\n\nid,name,city\nm1,Ann,Leeds", want: 1},
