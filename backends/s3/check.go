@@ -25,18 +25,18 @@ const (
 
 // check fails unless the store is safe to use. It creates the store, unless existing is set.
 func (d *DB) check(ctx context.Context, existing bool) error {
+	// S3 calls an absent object forbidden unless the role may list the bucket. No new key could then be written.
+	_, err := d.bucket.Get(ctx, absentName, "", ignoreContent)
+	if err != nil {
+		return explainDenial(err, "s3:GetObject and s3:ListBucket")
+	}
+
 	rule, expires, err := d.bucket.ExpiringRule(ctx)
 	if err != nil {
 		return err
 	}
 	if expires {
 		return d.expiresError(fmt.Sprintf("the lifecycle rule %.64q", rule))
-	}
-
-	// S3 calls an absent object forbidden unless the role may list the bucket. No new key could then be written.
-	_, err = d.bucket.Get(ctx, absentName, "", ignoreContent)
-	if err != nil {
-		return explainDenial(err, "s3:GetObject and s3:ListBucket")
 	}
 
 	declaration, err := d.declaration(ctx, existing)
@@ -48,7 +48,7 @@ func (d *DB) check(ctx context.Context, existing bool) error {
 	}
 
 	err = d.checkConditions(ctx)
-	if existing && bucket.Status(err) == http.StatusForbidden { // The role only reads.
+	if existing && bucket.IsDenied(err) { // The role only reads.
 		return nil
 	}
 	return explainDenial(err, "s3:PutObject")
@@ -57,7 +57,7 @@ func (d *DB) check(ctx context.Context, existing bool) error {
 func ignoreContent([]byte) error { return nil }
 
 func explainDenial(err error, permissions string) error {
-	if bucket.Status(err) == http.StatusForbidden {
+	if bucket.IsDenied(err) {
 		return fmt.Errorf("check the credentials, and that they grant %s: %w", permissions, err)
 	}
 	return err

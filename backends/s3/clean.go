@@ -64,7 +64,7 @@ func (c *cleaning) note(removed int, err error) error {
 	c.removed += removed
 
 	// A denial may concern only the versions that an object lock protects.
-	concernsOneKey := bucket.IsUnreadable(err) || bucket.Status(err) == http.StatusForbidden || errors.Is(err, bucket.ErrSuspended)
+	concernsOneKey := bucket.IsUnreadable(err) || bucket.IsDenied(err)
 	if !concernsOneKey {
 		return err
 	}

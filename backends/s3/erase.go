@@ -187,9 +187,12 @@ func (o objects) eraseDeleted(ctx context.Context) error {
 func (o objects) eraseHistory(ctx context.Context) error {
 	for _, name := range []string{o.names.Parts(), o.names.Markers(), o.names.Head()} {
 		err := o.bucket.EraseHistory(ctx, name)
-		if err != nil {
+		if bucket.IsDenied(err) {
 			return bucket.Refused(fmt.Errorf("the bucket is versioned, and erasing older versions needs s3:GetBucketVersioning, "+
 				"s3:ListBucketVersions and s3:DeleteObjectVersion: %w", causeOf(err)))
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

@@ -267,12 +267,13 @@ func TestDeleteDoesNotClaimAnErasureThatItMayNotMake(t *testing.T) {
 
 	refusals := map[string]func(*http.Request) bool{
 		"listing":  func(r *http.Request) bool { return r.URL.Query().Has("versions") },
-		"deleting": func(r *http.Request) bool { return r.URL.Query().Has("versionId") },
+		"deleting": func(*http.Request) bool { return false },
 		"asking":   func(r *http.Request) bool { return strings.Contains(r.URL.RawQuery, "version") },
 	}
 	for _, isRefused := range refusals {
 		bucket := newInstantFake()
 		bucket.SetVersioning(fakebucket.Enabled)
+		bucket.SetFaults(fakebucket.Faults{KeepsVersions: true})
 		limited := process(func(r *http.Request) (*http.Response, error) {
 			if isRefused(r) {
 				return denied()
@@ -290,6 +291,7 @@ func TestDeleteDoesNotClaimAnErasureThatItMayNotMake(t *testing.T) {
 		assert.ErrorContains(t, assert.Err(limited.Clean(t.Context())), "s3:DeleteObjectVersion")
 
 		fill(t, engine, "again", 2, 1)
+		bucket.SetFaults(fakebucket.Faults{})
 		clean(t, bucket)
 		assert.EqualSlices(t, holding(bucket, "secret"), nil)
 		assert.Equal(t, len(assert.Value(engine.Rows(t.Context(), "k"))), 2)
@@ -323,7 +325,7 @@ func TestCleanDoesNotEraseAnIDThatAWriterCanTake(t *testing.T) {
 	assert.ErrorContains(t, crashing.Delete(t.Context(), "k", fenceOf(t, crashing, "k")), "the key is deleted")
 
 	bucket.SetVersioning(fakebucket.Suspended)
-	erasesVersion := func(r *http.Request) bool { return r.URL.Query().Has("versionId") }
+	erasesVersion := func(r *http.Request) bool { return r.URL.Query().Has("delete") }
 	cleaner := process(before(bucket, erasesVersion, func() { t.Error("a version was erased") }), realSize)
 	assert.ErrorContains(t, assert.Err(cleaner.Clean(t.Context())), "only while versioning is enabled")
 
@@ -349,7 +351,8 @@ func TestDeleteErasesTheVersionsOfARealServer(t *testing.T) {
 	db := assert.Value(s3.Open(ctx, client, versionedBucket, config)).WithSegmentsOf(everyWrite)
 	engine := db.Kind("test").(outboxtest.ThroughEngine)
 	fill(t, engine, "secret", 5, 1)
-	assert.Equal(t, versions(), 9)
+	commitTimes(t, engine, 150)
+	assert.Equal(t, versions(), 160)
 
 	assert.Must(t, engine.Delete(ctx, "k", fenceOf(t, engine, "k")))
 	assert.Equal(t, versions(), 1)

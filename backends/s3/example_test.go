@@ -12,18 +12,17 @@ import (
 )
 
 type Deposit struct {
-	ID, Wallet string
-	Cents      int
+	ID, Account string
+	Cents       int
 }
 
-func (d Deposit) Ident() string { return d.ID }
-func (d Deposit) Key() string   { return d.Wallet }
+type Row struct{ Balance int }
 
-type Receipt struct{ Balance int }
-
-func deposit(balance int, d Deposit) (int, Receipt, error) {
-	return balance + d.Cents, Receipt{Balance: balance + d.Cents}, nil
+func book(balance int, d Deposit) (next int, row Row, rejection error) {
+	return balance + d.Cents, Row{Balance: balance + d.Cents}, nil
 }
+
+var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{})
 
 // yourClient stands for a call of sdk.NewFromConfig.
 func yourClient() *sdk.Client { return fakeClient(newInstantFake().Do) }
@@ -36,15 +35,15 @@ func Example() {
 		log.Fatal(err)
 	}
 
-	write := outbox.New(Deposit.Ident, deposit, outbox.Config{})
-	wallets, err := outbox.Open(write, outbox.OnEngine[Receipt](db.Kind("wallets")), Deposit.Key, outbox.Options{})
+	account := func(d Deposit) string { return d.Account }
+	wallets, err := outbox.Open(write, outbox.OnEngine[Row](db.Kind("wallets")), account, outbox.Options{})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer wallets.Close(ctx)
 
 	for _, id := range []string{"d1", "d2", "d1"} {
-		outcome, err := wallets.Submit(ctx, Deposit{ID: id, Wallet: "ann", Cents: 100})
+		outcome, err := wallets.Submit(ctx, Deposit{ID: id, Account: "ann", Cents: 100})
 		if err != nil {
 			log.Fatal(err)
 		}

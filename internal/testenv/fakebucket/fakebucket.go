@@ -36,6 +36,8 @@ type Faults struct {
 	PutsPerSecond float64 // A quota for all PUTs, with a burst of one second. The others get SlowDown.
 	OncePerSecond bool    // An object takes one PUT a second, as on R2. The others get 429.
 
+	KeepsVersions bool // Each version that a request names is denied, in a reply with the status 200.
+
 	IgnoresIfMatch         bool
 	IgnoresIfNoneMatch     bool
 	IgnoresIfMatchOfDelete bool
@@ -113,7 +115,7 @@ func (b *Bucket) Do(r *http.Request) (*http.Response, error) {
 	}
 
 	var reply *http.Response
-	b.locked(func() { reply = b.arrive(r) })
+	b.locked(func() { reply = b.arrive(r, body) })
 
 	if reply == nil {
 		_ = b.pause(context.WithoutCancel(r.Context()), b.latency.Write-b.latency.Read, len(body))
@@ -150,7 +152,7 @@ func (b *Bucket) pause(ctx context.Context, mean time.Duration, size int) error 
 }
 
 // arrive returns nil for a PUT whose upload may begin. The caller holds mu.
-func (b *Bucket) arrive(r *http.Request) *http.Response {
+func (b *Bucket) arrive(r *http.Request, body []byte) *http.Response {
 	if throttle := b.throttle(r); throttle != nil {
 		b.counts.Throttled++
 		return throttle
@@ -166,6 +168,9 @@ func (b *Bucket) arrive(r *http.Request) *http.Response {
 	case r.Method == http.MethodDelete:
 		b.counts.Delete++
 		return b.delete(r)
+	case query.Has("delete"):
+		b.counts.Delete++
+		return b.deleteVersions(body)
 	case name != "":
 		b.counts.Get++
 		return b.get(r)

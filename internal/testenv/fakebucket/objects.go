@@ -2,6 +2,7 @@ package fakebucket
 
 import (
 	"crypto/md5"
+	"encoding/xml"
 	"fmt"
 	"net/http"
 	"slices"
@@ -144,15 +145,39 @@ func (b *Bucket) delete(r *http.Request) *http.Response {
 		return refusal
 	}
 
-	switch name, id := NameOf(r), r.URL.Query().Get("versionId"); {
-	case id != "":
-		b.remove(name, id)
-	case b.versioning == Unversioned:
-		b.remove(name, nullVersion)
-	default:
-		b.add(name, version{id: nullVersion, isMarker: true})
+	if b.versioning == Unversioned {
+		b.remove(NameOf(r), nullVersion)
+	} else {
+		b.add(NameOf(r), version{id: nullVersion, isMarker: true})
 	}
 	return reply(http.StatusNoContent, nil)
+}
+
+func (b *Bucket) deleteVersions(body []byte) *http.Response {
+	type named struct {
+		Key  string
+		ID   string `xml:"VersionId"`
+		Code string `xml:",omitempty"`
+	}
+
+	var request struct{ Object []named }
+	if err := xml.Unmarshal(body, &request); err != nil {
+		return Refusal(http.StatusBadRequest, "MalformedXML")
+	}
+
+	var result struct {
+		XMLName        xml.Name `xml:"DeleteResult"`
+		Deleted, Error []named
+	}
+	for _, v := range request.Object {
+		if b.faults.KeepsVersions {
+			result.Error = append(result.Error, named{v.Key, v.ID, "AccessDenied"})
+		} else {
+			b.remove(v.Key, v.ID)
+			result.Deleted = append(result.Deleted, v)
+		}
+	}
+	return xmlReply(result)
 }
 
 func (b *Bucket) add(name string, v version) {

@@ -39,6 +39,9 @@ func IsFalseCondition(err error) bool {
 	return status == http.StatusPreconditionFailed || status == http.StatusConflict || isAbsent(err)
 }
 
+// IsDenied reports whether the role lacks a permission, or the bucket protects an object.
+func IsDenied(err error) bool { return Status(err) == http.StatusForbidden || errors.Is(err, ErrKept) }
+
 // isDefinite reports whether the server has turned a request down. Any other failure may follow its effect, or precede it.
 func isDefinite(err error) bool {
 	status := Status(err)

@@ -62,7 +62,7 @@ func (b *Bucket) Create(ctx context.Context, name string, text []byte) error {
 
 // Delete removes an object, unless it is absent. A delayed request may do that much later, so the name must never be used again.
 func (b *Bucket) Delete(ctx context.Context, name string) error {
-	err := b.sendDelete(ctx, sdk.DeleteObjectInput{Key: b.key(name)})
+	err := b.sendDelete(ctx, name, nil)
 	if isAbsent(err) {
 		return nil
 	}
@@ -71,11 +71,11 @@ func (b *Bucket) Delete(ctx context.Context, name string) error {
 
 // DeleteIfMatch removes an object if it has this ETag. Some servers ignore that condition.
 func (b *Bucket) DeleteIfMatch(ctx context.Context, name, etag string) error {
-	return b.sendDelete(ctx, sdk.DeleteObjectInput{Key: b.key(name), IfMatch: &etag})
+	return b.sendDelete(ctx, name, &etag)
 }
 
-func (b *Bucket) sendDelete(ctx context.Context, request sdk.DeleteObjectInput) error {
-	request.Bucket = &b.Name
+func (b *Bucket) sendDelete(ctx context.Context, name string, ifMatch *string) error {
+	request := sdk.DeleteObjectInput{Bucket: &b.Name, Key: b.key(name), IfMatch: ifMatch}
 
 	_, err := send(ctx, b, func(ctx context.Context) (*sdk.DeleteObjectOutput, error) {
 		return b.Client.DeleteObject(ctx, &request, ownRetries)

@@ -3,6 +3,7 @@ package bucket
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,9 +19,11 @@ type version struct{ key, id string }
 // unversioned is the ID of what is written while versioning is suspended. The next such write takes the same ID.
 const unversioned = "null"
 
-// ErrSuspended says that a version with the ID null has stayed. A concurrent write could take that ID, and would be
-// destroyed in its place.
-var ErrSuspended = errors.New(`a version "null" can be erased only while versioning is enabled`)
+// versionsPerRequest is a tenth of what S3 takes, so that a slower server stays within the timeout.
+const versionsPerRequest = 100
+
+// ErrKept says that a version has stayed, for example because the role may not delete it.
+var ErrKept = errors.New("the server keeps a version")
 
 // IsVersioned reports whether the bucket keeps older versions, or has done so. If the server refuses to say, it asks whether
 // the object witness has a version.
@@ -65,8 +68,10 @@ func (b *Bucket) EraseHistory(ctx context.Context, name string) error {
 
 		// Without its delete marker, an object that still has an older version would exist again.
 		for _, versions := range [][]version{older, traces} {
-			if err := Each(versions, func(v version) error { return b.deleteVersion(ctx, v) }); err != nil {
-				return err
+			for some := range slices.Chunk(versions, versionsPerRequest) {
+				if err := b.deleteVersions(ctx, some); err != nil {
+					return err
+				}
 			}
 		}
 
@@ -114,24 +119,49 @@ func (b *Bucket) listVersions(ctx context.Context, request sdk.ListObjectVersion
 	return page, Refused(err)
 }
 
-func (b *Bucket) deleteVersion(ctx context.Context, v version) error {
-	if v.id == "" { // The request would delete the current object.
-		return Refused(errCutListing)
-	}
-
-	if v.id == unversioned {
-		status, err := b.versioning(ctx)
-		if err != nil {
+// deleteVersions sends one request. Concurrent ones for the versions of one object can wait for each other's locks.
+func (b *Bucket) deleteVersions(ctx context.Context, versions []version) error {
+	request := sdk.DeleteObjectsInput{Bucket: &b.Name, Delete: new(types.Delete)}
+	for _, v := range versions {
+		if err := b.checkErasable(ctx, v); err != nil {
 			return err
 		}
-		if status != types.BucketVersioningStatusEnabled {
-			return Refused(ErrSuspended)
-		}
+		request.Delete.Objects = append(request.Delete.Objects, types.ObjectIdentifier{Key: &v.key, VersionId: &v.id})
 	}
 
-	err := b.sendDelete(ctx, sdk.DeleteObjectInput{Key: &v.key, VersionId: &v.id})
-	if isAbsent(err) || codeOf(err) == "NoSuchVersion" {
+	reply, err := send(ctx, b, func(ctx context.Context) (*sdk.DeleteObjectsOutput, error) {
+		reply, err := b.Client.DeleteObjects(ctx, &request, ownRetries)
+		if err == nil && len(reply.Deleted)+len(reply.Errors) < len(versions) {
+			return nil, errCutListing
+		}
+		return reply, err
+	})
+	if err != nil {
+		return Refused(err)
+	}
+
+	for _, failed := range reply.Errors {
+		code := aws.ToString(failed.Code)
+		if code != "NoSuchKey" && code != "NoSuchVersion" {
+			return Refused(fmt.Errorf("%w of %q: %.64q", ErrKept, aws.ToString(failed.Key), code))
+		}
+	}
+	return nil
+}
+
+// checkErasable fails for a version whose deletion could destroy the current object.
+func (b *Bucket) checkErasable(ctx context.Context, v version) error {
+	if v.id == "" {
+		return Refused(errCutListing)
+	}
+	if v.id != unversioned {
 		return nil
+	}
+
+	// Unless versioning is enabled, a concurrent write can take this ID.
+	status, err := b.versioning(ctx)
+	if err == nil && status != types.BucketVersioningStatusEnabled {
+		return Refused(fmt.Errorf("%w of %q, which can be erased only while versioning is enabled", ErrKept, v.key))
 	}
 	return err
 }
