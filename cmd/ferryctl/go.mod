@@ -6,11 +6,11 @@ require (
 	github.com/aws/aws-sdk-go-v2 v1.52.2
 	github.com/aws/aws-sdk-go-v2/config v1.33.26
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.10
-	github.com/goferry/goferry v0.0.0-20270109194910-5b8061483dd4
-	github.com/goferry/goferry/backends/etcd v0.0.0-20270105154400-cd9c35bcc135
-	github.com/goferry/goferry/backends/postgres v0.0.0-20270109191644-13c1ee45447b
-	github.com/goferry/goferry/backends/s3 v1.999.0-local
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20270108152339-4d4b4f2a208d
+	github.com/goferry/goferry v0.0.0-20270109230612-78bfb43649af
+	github.com/goferry/goferry/backends/etcd v0.0.0-20270109230612-78bfb43649af
+	github.com/goferry/goferry/backends/postgres v0.0.0-20270109230612-78bfb43649af
+	github.com/goferry/goferry/backends/s3 v0.0.0-20270109230612-78bfb43649af
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20270109230612-78bfb43649af
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/schollz/progressbar/v3 v3.19.1
@@ -49,7 +49,7 @@ require (
 	github.com/coreos/go-semver v0.3.1 // indirect
 	github.com/coreos/go-systemd/v22 v22.7.0 // indirect
 	github.com/dustin/go-humanize v1.1.0 // indirect
-	github.com/goferry/goferry/backends/mongodb v0.0.0-20270108184911-c087bbc09946
+	github.com/goferry/goferry/backends/mongodb v0.0.0-20270109230612-78bfb43649af
 	github.com/golang/protobuf v1.5.4 // indirect
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/grpc-ecosystem/grpc-gateway/v2 v2.31.0 // indirect
