@@ -28,6 +28,7 @@ type Server struct {
 	dir    string
 	ports  []string
 	filer  string
+	master string
 	cmd    *exec.Cmd
 	exited chan struct{}
 }
@@ -85,6 +86,7 @@ func (s *Server) run(program string) error {
 	s.ports = ports
 	s.Address = "127.0.0.1:" + ports[0]
 	s.filer = "http://127.0.0.1:" + ports[2]
+	s.master = "http://127.0.0.1:" + ports[4]
 
 	args := []string{
 		"-logtostderr", "server", "-dir=" + s.dir, "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
@@ -133,15 +135,18 @@ func freePorts(n int) (ports []string, err error) {
 	return ports, nil
 }
 
-// await creates the buckets, which are folders of the filer. A file in each makes the server allocate its volumes now,
-// which takes it 15 seconds after its start.
+// await creates the buckets, which are folders of the filer, and their volumes. A new server takes 15 seconds for its
+// second volume, and would let the first concurrent writes time out meanwhile.
 func (s *Server) await(buckets []string) error {
 	type request struct{ method, url, body string }
 
 	requests := []request{{http.MethodGet, s.Endpoint() + "/status", ""}}
 	for _, name := range buckets {
 		file := s.filer + "/buckets/" + name + "/first"
-		requests = append(requests, request{http.MethodPut, file, "data"}, request{http.MethodDelete, file, ""})
+		requests = append(requests,
+			request{http.MethodGet, s.master + "/vol/grow?count=7&collection=" + name, ""},
+			request{http.MethodPut, file, "data"},
+			request{http.MethodDelete, file, ""})
 	}
 
 	deadline := time.After(2 * time.Minute)
@@ -169,7 +174,7 @@ func send(method, url, body string) error {
 		return err
 	}
 
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 20 * time.Second}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
 	reply, err := client.Do(request)
 	if err != nil {
 		return err
