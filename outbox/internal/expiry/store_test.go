@@ -21,11 +21,13 @@ type store struct {
 	// fault runs before each request, and can make it fail.
 	fault func(method string, keys ...string) error
 
-	mu           sync.Mutex
-	keys         []string
-	rows         map[string][]rowstore.Row
-	records      map[string]durable.StoredRecord
-	requests     int
+	mu       sync.Mutex
+	keys     []string
+	rows     map[string][]rowstore.Row
+	records  map[string]durable.StoredRecord
+	requests int
+
+	repliesMu    sync.Mutex
 	largestReply int
 }
 
@@ -102,6 +104,9 @@ func (s *store) noteReply(rows []rowstore.Row) {
 	for _, row := range rows {
 		size += len(row.Body)
 	}
+
+	s.repliesMu.Lock()
+	defer s.repliesMu.Unlock()
 	s.largestReply = max(s.largestReply, size)
 }
 
