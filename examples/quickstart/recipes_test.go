@@ -12,7 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/sqlite"
 )
 
-// These tests follow the workarounds in docs/services.md.
+// These tests follow the workarounds in docs/service/README.md.
 
 type service = goferry.Service[int, int, int]
 

@@ -1,6 +1,6 @@
 //go:build ignore
 
-// This is the main.go of docs/tutorial.md. Run it with: go run tutorial.go wallet.go.
+// This is the main.go of docs/service/tutorial.md. Run it with: go run tutorial.go wallet.go.
 package main
 
 import (

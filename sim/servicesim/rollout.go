@@ -9,7 +9,7 @@ import (
 	"github.com/goferry/goferry/sim/internal/picture"
 )
 
-// rollout deploys builds as docs/deploying.md says: one step at a time, forwards or back. Only the two
+// rollout deploys builds as docs/service/deploying.md says: one step at a time, forwards or back. Only the two
 // builds of the current step run, and the next step waits until Health returns nil.
 type rollout struct {
 	from, to int // indexes of builds

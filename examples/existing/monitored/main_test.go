@@ -105,7 +105,7 @@ func testStop(t *testing.T, databaseURL string) {
 // checkAlerts checks that each rule finds its series, and that they have the same labels. Otherwise Prometheus would not
 // compare them, and the rule would never fire.
 func checkAlerts(t *testing.T, metrics string) {
-	file := string(assert.Value(os.ReadFile("../../service/alerts.yml")))
+	file := string(assert.Value(os.ReadFile("alerts.yml")))
 	metricName := regexp.MustCompile(`goferry_\w+`)
 
 	for _, rule := range strings.Split(file, "- alert: ")[1:] {

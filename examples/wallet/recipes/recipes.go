@@ -1,4 +1,4 @@
-// Package recipes has the code of docs/recipes.md, docs/deploying.md, docs/retention.md and docs/services.md.
+// Package recipes has the code of docs/service/recipes.md, docs/service/deploying.md, docs/service/retention.md and docs/service/README.md.
 // Copy the functions that you need, but not the tests, which use goferry's internal packages.
 package recipes
 

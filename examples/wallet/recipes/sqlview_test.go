@@ -167,7 +167,7 @@ func TestSQLViewsUnderFaults(t *testing.T) {
 	servicesim.Check(t, payments)
 }
 
-// The steps of docs/deploying.md, twice in a row, with payments through every running build.
+// The steps of docs/service/deploying.md, twice in a row, with payments through every running build.
 func TestChangingAReadModel(t *testing.T) {
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		ctx := t.Context()
@@ -252,7 +252,7 @@ func TestWaitingForADeploymentWithoutOverlap(t *testing.T) {
 	})
 }
 
-// awaitDeployment waits as docs/deploying.md says, for at most an hour.
+// awaitDeployment waits as docs/service/deploying.md says, for at most an hour.
 func awaitDeployment(t *testing.T, s *goferry.Service[int, Paid, Paid], deployed time.Time) {
 	for s.Health(t.Context(), time.Since(deployed)) != nil && time.Since(deployed) < time.Hour {
 		time.Sleep(time.Second)

@@ -76,7 +76,7 @@ type userService = goferry.Service[user, string, addressChange]
 //
 //   - If the users come from another system, call setAddress for each.
 //   - If their states already have the addresses, setAddress would change nothing. Stop all changes of addresses, and
-//     submit claim{User: name} directly to the addressKey of each. Then add the route as docs/deploying.md says, and
+//     submit claim{User: name} directly to the addressKey of each. Then add the route as docs/service/deploying.md says, and
 //     deploy the users' new decide no earlier than the route's rule. A request that is committed without the rule never
 //     gets a reply, so that user's later requests would all be rejected.
 func defineUsers(name, addresses string) goferry.Definition[user, string, addressChange] {
@@ -167,7 +167,7 @@ const ownerTable = "CREATE TABLE owner (address text PRIMARY KEY, name text NOT 
 // writeOwner is a TxView of the addresses. Each key writes only its own row, so the order of keys does not matter.
 //
 // If the service has Retention, an owner's claim may have been trimmed, so build the table from the states instead: see
-// docs/retention.md.
+// docs/service/retention.md.
 func writeOwner(ctx context.Context, tx *sqlite.Tx, entries []goferry.Entry[string]) error {
 	const upsert = "INSERT INTO owner VALUES (?, ?) ON CONFLICT (address) DO UPDATE SET name = excluded.name"
 

@@ -1,4 +1,4 @@
-// Server is the program of docs/tutorial-postgres.md.
+// Server is the program of docs/service/tutorial-postgres.md.
 package main
 
 import (

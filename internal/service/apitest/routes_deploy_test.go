@@ -39,7 +39,7 @@ func TestARouteThatIsRenamedInOneStepPaysEachOrderOnce(t *testing.T) {
 	})
 }
 
-// Law TheCommittingBuildDecides: the procedures of docs/deploying.md, with a rollback of every step and no drop. Each
+// Law TheCommittingBuildDecides: the procedures of docs/service/deploying.md, with a rollback of every step and no drop. Each
 // replaced process is killed with commands that it could not deliver.
 func TestAnEmptyRouteRemovesOrRenamesARoute(t *testing.T) {
 	t.Parallel()

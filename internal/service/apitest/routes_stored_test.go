@@ -25,7 +25,7 @@ func sending[C any](name, service string, commands ...C) goferry.View[job] {
 	}).Since(time.Unix(0, 0))
 }
 
-// The procedures of docs/deploying.md. Two successive builds commit to one key, in either order, and crash
+// The procedures of docs/service/deploying.md. Two successive builds commit to one key, in either order, and crash
 // before they move a checkpoint. The build of the first entry then delivers both again.
 func TestTheCommittingBuildDecides_ChangingARoute(t *testing.T) {
 	type build struct {

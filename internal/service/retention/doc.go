@@ -1,7 +1,7 @@
 // Package retention trims the old entries of a service, forgets their IDs and removes finished keys, in the background.
 //
 // The goal is to bound the storage of a service with millions of idle keys, without causing conflicts with its
-// commands, and without letting a message, routed command or timer be applied twice. docs/retention.md describes the
+// commands, and without letting a message, routed command or timer be applied twice. docs/service/retention.md describes the
 // policy, and internal/service/DESIGN.md#deletion-and-retention the design.
 //
 // # Invariants

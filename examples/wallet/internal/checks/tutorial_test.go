@@ -39,8 +39,8 @@ func TestTutorial(t *testing.T) {
 	env := append(os.Environ(), "EXAMPLE="+example, "GOWORK=off", "DATABASE_URL="+server.ConnString("postgres"))
 
 	dir := t.TempDir()
-	follow(t, docsDir+"/tutorial.md", dir, env)
-	follow(t, docsDir+"/tutorial-postgres.md", dir, env)
+	follow(t, docsDir+"/service/tutorial.md", dir, env)
+	follow(t, docsDir+"/service/tutorial-postgres.md", dir, env)
 }
 
 // follow saves the files of a page in dir, runs its commands, and compares their output with the page.
