@@ -19,6 +19,11 @@ var (
 	unpin = statement{sql: "SELECT " + restorePlanner}
 )
 
+// applying returns a statement that evaluates a select list of settings. It has no result, which saves both sides some work.
+func applying(settings string) statement {
+	return statement{sql: "SELECT WHERE num_nulls(" + settings + ") > 0"}
+}
+
 // eachPlannerSetting returns a select list with one item per setting. format gets its name and its pinned value.
 func eachPlannerSetting(format string) string {
 	settings := []struct{ name, pinned string }{

@@ -257,6 +257,11 @@ func useRecords(t *testing.T, db *postgres.DB, key string) {
 	assert.Value(e.CommitWithRows(ctx, "hot", fence("hot"), body, append(rows, durable.StoredRow{ID: "new " + key, Body: body})))
 	assert.Value(e.CommitUnread(ctx, "hot", fence("hot"), body, outboxtest.StoredRows("alone "+key)))
 	assert.Value(e.CommitUnread(ctx, "hot", fence("hot"), body, outboxtest.StoredRows("first "+key, "second "+key)))
+	for i, unread := range [][]string{nil, {"hot"}} {
+		pair := outboxtest.StoredRows(fmt.Sprint("shared ", key, i), fmt.Sprint("shared ", key, i))
+		_, errs := db.CommitRowsTogether(ctx, []string{"hot", "new " + key}, []backends.Fence{fence("hot"), fence("new " + key)}, pair, unread...)
+		assert.Must(t, errors.Join(errs...))
+	}
 	assert.Must(t, e.Put(ctx, key, rows))
 	assert.Must(t, e.PutView(ctx, key, fence(key), body))
 	assert.Value(e.View(ctx, key))

@@ -14,16 +14,15 @@ import (
 type rowClauses struct {
 	// These insert waiting rows, for settle, settleOne, put and putSingles.
 	insertSettled, insertOfOneSettled, insertUnfenced, insertSingles string
-	// These insert the rows of the records in the query stored, for [throughQueries].
-	insertStored, insertOneStored string
-	// These do the same in the statements that probe for the IDs. They may fail instead of skipping a row, because each write
-	// of a refused statement ends up in one of the others: after a bisection, or after its caller has read.
-	insertProbed, insertOneProbed string
+	// These insert the rows of the query added, for [throughQueries]. The second is for a single row.
+	insertAdded, insertOneAdded string
+	// These do the same, but may fail instead of skipping a row.
+	insertNew, insertOneNew string
 
-	// selectAsked returns the id and the body of the row asked.id of operation n.
+	// selectAsked returns the id and the body of the row that has asked.kind, asked.key and asked.id.
 	selectAsked string
-	// probeAsked finds the same row, and probeOne that of updateOne. They return no columns.
-	probeAsked, probeOne string
+	// probeAsked finds the same row. Its columns mean nothing.
+	probeAsked string
 
 	// deleteOfGone deletes the rows of the record in the query gone.
 	deleteOfGone string
@@ -36,13 +35,12 @@ func (c rowClauses) placeholders(schema string) *strings.Replacer {
 		"INSERT_OF_ONE_SETTLED", c.insertOfOneSettled,
 		"INSERT_UNFENCED", c.insertUnfenced,
 		"INSERT_SINGLES", c.insertSingles,
-		"INSERT_STORED", c.insertStored,
-		"INSERT_ONE_STORED", c.insertOneStored,
-		"INSERT_PROBED", c.insertProbed,
-		"INSERT_ONE_PROBED", c.insertOneProbed,
+		"INSERT_ADDED", c.insertAdded,
+		"INSERT_ONE_ADDED", c.insertOneAdded,
+		"INSERT_NEW", c.insertNew,
+		"INSERT_ONE_NEW", c.insertOneNew,
 		"SELECT_ASKED", c.selectAsked,
 		"PROBE_ASKED", c.probeAsked,
-		"PROBE_ONE", c.probeOne,
 		"DELETE_OF_GONE", c.deleteOfGone)
 }
 
@@ -57,8 +55,16 @@ func keysLocked(lock, source string) string {
 	) AS sorted)`
 }
 
+// sortedRows returns the rows of the query source in the order of their keys. Its columns are the key, the ID, the body,
+// and a number that orders the rows of a key.
+func sortedRows(source string) string {
+	return `SELECT key, id, body FROM (` + source + `) AS unsorted (key, id, body, seq) ORDER BY key COLLATE "C", seq`
+}
+
 // bundledClauses returns the clauses for the table view_row.
 func bundledClauses(schema string) rowClauses {
+	const askedRow = `SCHEMA.view_row WHERE kind = asked.kind AND key = asked.key AND id = asked.id`
+
 	r := placeholdersOf(schema)
 	unfenced := func(lock string) string {
 		return r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
@@ -89,25 +95,22 @@ ON CONFLICT (kind, key, id) DO NOTHING`)
 		insertUnfenced: unfenced("pg_advisory_xact_lock"),
 		insertSingles:  unfenced("pg_advisory_xact_lock_shared"), // A single row can overtake, but cannot be overtaken.
 
-		insertStored: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
-	SELECT kind, key, id, seq, body FROM stored JOIN (
-		SELECT n, id, body, nextval('SCHEMA.view_row_seq') AS seq
-		FROM unnest($5::bigint[], $6::text[], $7::bytea[]) AS row (n, id, body)
-	) AS row USING (n) ORDER BY kind, key, id COLLATE "C"
+		insertAdded: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
+	SELECT * FROM (SELECT kind, key, id, nextval('SCHEMA.view_row_seq'), body FROM added) AS row
+	ORDER BY kind COLLATE "C", key COLLATE "C", id COLLATE "C"
 	ON CONFLICT (kind, key, id) DO NOTHING`),
 
-		insertOneStored: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
-	SELECT $1::text, $2::text, $5::text, nextval('SCHEMA.view_row_seq'), $6::bytea FROM stored
+		insertOneAdded: r.Replace(`INSERT INTO SCHEMA.view_row (kind, key, id, seq, body)
+	SELECT kind, key, id, nextval('SCHEMA.view_row_seq'), body FROM added
 	ON CONFLICT (kind, key, id) DO NOTHING`),
 
-		selectAsked:  r.Replace(`SELECT id, body FROM SCHEMA.view_row WHERE kind = ($1::text[])[n] AND key = ($2::text[])[n] AND id = asked.id`),
-		probeAsked:   r.Replace(`SELECT FROM SCHEMA.view_row WHERE kind = ($1::text[])[n] AND key = ($2::text[])[n] AND id = asked.id`),
-		probeOne:     r.Replace(`SELECT FROM SCHEMA.view_row WHERE kind = $1::text AND key = $2::text AND id = $5::text`),
+		selectAsked:  r.Replace(`SELECT id, body FROM ` + askedRow),
+		probeAsked:   r.Replace(`SELECT FROM ` + askedRow + ` OFFSET 0`),
 		deleteOfGone: r.Replace(`DELETE FROM SCHEMA.view_row WHERE kind = $1::text AND key = (SELECT key FROM gone)`),
 	}
 
-	clauses.insertProbed = clauses.insertStored
-	clauses.insertOneProbed = clauses.insertOneStored
+	clauses.insertNew = clauses.insertAdded
+	clauses.insertOneNew = clauses.insertOneAdded
 	return clauses
 }
 
@@ -121,27 +124,22 @@ func userClauses(l *columns.Layout) rowClauses {
 		unfenced     = `SELECT key, id, body, seq
 			FROM unnest($1::text[], $2::text[], $3::text[], $4::bytea[]) WITH ORDINALITY AS added (kind, key, id, body, seq)`
 
-		stored = `SELECT key, id, body, seq
-			FROM stored JOIN unnest($5::bigint[], $6::text[], $7::bytea[]) WITH ORDINALITY AS added (n, id, body, seq) USING (n)`
-		oneStored = `SELECT $2::text, $5::text, $6::bytea, 1 FROM stored`
-
-		askedKey = `($2::text[])[asked.n]`
+		added = `SELECT key, id, body FROM added`
 	)
 
 	return rowClauses{
-		insertSettled:      l.InsertMissing(settled),
-		insertOfOneSettled: l.InsertMissing(ofOneSettled),
-		insertUnfenced:     l.InsertMissing(unfenced),
-		insertSingles:      l.InsertMissing(unfenced),
+		insertSettled:      l.InsertMissing(sortedRows(settled)),
+		insertOfOneSettled: l.InsertMissing(sortedRows(ofOneSettled)),
+		insertUnfenced:     l.InsertMissing(sortedRows(unfenced)),
+		insertSingles:      l.InsertMissing(sortedRows(unfenced)),
 
-		insertStored:    l.Insert(stored),
-		insertOneStored: l.Insert(oneStored),
-		insertProbed:    l.InsertNew(stored),
-		insertOneProbed: l.InsertNew(oneStored),
+		insertAdded:    l.Insert(added),
+		insertOneAdded: l.Insert(added),
+		insertNew:      l.InsertNew(added),
+		insertOneNew:   l.InsertNew(added),
 
-		selectAsked:  l.Select(askedKey, "asked.id"),
-		probeAsked:   l.Probe(askedKey, "asked.id"),
-		probeOne:     l.Probe("$2::text", "$5::text"),
+		selectAsked:  l.Select("asked.key", "asked.id"),
+		probeAsked:   l.Probe("asked.key", "asked.id"),
 		deleteOfGone: l.Delete("$2::text", "EXISTS (SELECT FROM gone)"),
 	}
 }

@@ -120,7 +120,7 @@ func throughField(t *testing.T, description string, value any) (any, error) {
 	}
 
 	var batch pgx.Batch
-	batch.Queue(layout.Insert("SELECT '1', '1', $1::bytea, 1"), body)
+	batch.Queue(layout.Insert("SELECT '1', '1', $1::bytea"), body)
 	batch.Queue(layout.Select("'1'", "'1'")).QueryRow(func(found pgx.Row) error { return found.Scan(nil, &body) })
 	batch.Queue(layout.Delete("'1'", "true"))
 	if err := admin.SendBatch(t.Context(), &batch).Close(); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 // TableTexts returns the statements with which an engine of OpenTable looks up and inserts rows, by their names.
@@ -15,8 +16,11 @@ func TableTexts[Row any](e durable.Engine) map[string]string {
 	sql := table.sql
 	texts := map[string]string{
 		"read": sql.readWithRows, "settle": sql.settle, "settleOne": sql.settleOne, "put": sql.put,
-		"create": sql.through.create, "update": sql.through.update, "updateOne": sql.through.updateOne,
-		"updateUnread": sql.through.updateUnread, "updateOneUnread": sql.through.updateOneUnread,
+		"create": sql.through.create,
+
+		"manyKeys": sql.through.manyKeys.read, "manyKeysUnread": sql.through.manyKeys.unread,
+		"oneKey": sql.through.oneKey.read, "oneKeyUnread": sql.through.oneKey.unread,
+		"oneRow": sql.through.oneRow.read, "oneRowUnread": sql.through.oneRow.unread,
 	}
 
 	if table.checks.lostRow != "" {
@@ -34,6 +38,27 @@ func SettleInTableBatch[Row any](ctx context.Context, e durable.Engine, key stri
 		op := &settleOp{storeKey: storeKey{typed.records.kind, key}, fence: int64(fence), rows: rows}
 		return table.settle(ctx, sessionLockTimeout, []*settleOp{op, {}})[0]
 	})
+}
+
+// UpdateInTableBatch commits rows to key, in the same statement as an operation that finds no record.
+func UpdateInTableBatch[Row any](ctx context.Context, e durable.Engine, key string, unread bool, ids ...string) error {
+	typed := e.(*tableEngine[Row])
+	record, err := typed.Read(ctx, key)
+	if err != nil {
+		return err
+	}
+
+	rows := make([]bundled.TypedRow[Row], len(ids))
+	for i, id := range ids {
+		rows[i].ID = id
+	}
+
+	inBatch := func(table *userTable, op *throughOp) (backends.Fence, error) {
+		errs := table.writeThrough(ctx, briefLockTimeout, []*throughOp{op, {fence: 1, body: op.body}})
+		return op.newFence, errs[0]
+	}
+	_, err = typed.commitTyped(ctx, key, record.Fence, record.Body, rows, bundled.Checks{Unread: unread}, inBatch)
+	return err
 }
 
 // CreateAndUpdateInRound sends both writes of a round, without rows. The update finds no record.

@@ -155,6 +155,10 @@ func (p plannedTable) use(last int) {
 	withRefs := outbox.StartFrom(outbox.NewWithRefs(identity[string], refs, readRefs, outbox.Config{}), fromZero)
 	assert.Value(withRefs.Provide(storesOf[plannedRow](p.engine).on(withoutRound)).Call(ctx, hot, []string{added, fresh()}))
 
+	for _, unread := range []bool{false, true} {
+		assert.Must(p.t, postgres.UpdateInTableBatch[plannedRow](ctx, p.engine, hot, unread, fresh(), fresh()))
+	}
+
 	body := []byte("{}")
 	fence := assert.Value(p.engine.Read(ctx, hot)).Fence
 	assert.Must(p.t, postgres.SettleInTableBatch[plannedRow](ctx, p.engine, hot, fence, durable.StoredRow{ID: fresh(), Body: body}))
@@ -301,6 +305,6 @@ func TestTableRoundPinsThePlansOfBothWrites(t *testing.T) {
 	setup("ANALYZE record")
 
 	assert.Must(t, postgres.CreateAndUpdateInRound[plannedRow](t.Context(), table.engine))
-	update := table.plans[postgres.TableTexts[plannedRow](table.engine)["update"]][0]
+	update := table.plans[postgres.TableTexts[plannedRow](table.engine)["oneKey"]][0]
 	assert.Contains(t, update.scans(), "record_pkey")
 }

@@ -11,7 +11,7 @@ import (
 // Digest returns an SQL expression for the digest of a row, which is NULL if there is no such row. Like [Layout.Probe], it is
 // only for a transaction with an insert.
 func (l *Layout) Digest(key, id string) string {
-	return "(" + l.lookUp(digestOf(list(l.written, (*column).inOwn)), key, id) + ")"
+	return "(" + l.lookUp(digestOf(list(l.written, (*column).inOwn)), key, id) + " LIMIT 1)"
 }
 
 // DigestOfBody returns an SQL expression for the digest that a row has if it is inserted with body, and no trigger changes it.

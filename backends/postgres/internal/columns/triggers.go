@@ -12,16 +12,16 @@ const insertTriggersOf = `SELECT FROM pg_trigger WHERE tgtype & 4 = 4 AND tgenab
 // HasTriggers reports whether the table or one of its partitions has a trigger for INSERT.
 func (l *Layout) HasTriggers() bool { return l.hasTriggers }
 
-// withoutNewTrigger returns a condition for an insert, which fails like unchanged if a plain table has got its first trigger.
-// The statement takes its snapshot after its lock on the table, which CREATE TRIGGER has to wait for.
-func (l *Layout) withoutNewTrigger() string {
+// hasNoNewTrigger returns a condition for an insert, which is false if a plain table has got its first trigger. The
+// statement takes its snapshot after its lock on the table, which CREATE TRIGGER has to wait for.
+func (l *Layout) hasNoNewTrigger() string {
 	if l.hasTriggers || l.isPartitioned {
 		return "true"
 	}
-	return unchangedIf("NOT EXISTS (" + insertTriggersOf + l.regclass() + ")")
+	return "NOT EXISTS (" + insertTriggersOf + l.regclass() + ")"
 }
 
-// CheckPartitions returns a query that does the same for a partitioned table, or "" if none is needed. It must follow the
+// CheckPartitions returns a query that fails like unchanged if a partitioned table has got its first trigger, or "" if none is needed. It must follow the
 // insert, which locks a partition only when a row gets there, and so after its snapshot. It locks no table itself.
 func (l *Layout) CheckPartitions() string {
 	if l.hasTriggers || !l.isPartitioned {
@@ -33,7 +33,7 @@ func (l *Layout) CheckPartitions() string {
 	UNION ALL
 	SELECT inhrelid FROM tree, LATERAL (SELECT inhrelid FROM pg_inherits WHERE inhparent = member OFFSET 0) AS child
 )
-SELECT ` + unchangedIf("NOT EXISTS (SELECT FROM tree, LATERAL ("+insertTriggersOf+"member OFFSET 0) AS found)")
+SELECT ` + unchangedIf("NOT EXISTS (SELECT FROM tree, LATERAL ("+insertTriggersOf+"member OFFSET 0) AS found)", "true")
 }
 
 // regclass returns a constant for the table. Unlike its OID, that follows the name to a table that has replaced this one.
