@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"iter"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -68,15 +70,48 @@ func (s *store) project(_ context.Context, show string, r record) error {
 	return nil
 }
 
+// pendingKeys lists the shows whose view is stale. In a database, it is a query on the flag.
+func (s *store) pendingKeys(context.Context) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		s.mu.Lock()
+		records := maps.Clone(s.records)
+		s.mu.Unlock()
+
+		for show, r := range records {
+			if r.pending && !yield(show, nil) {
+				return
+			}
+		}
+	}
+}
+
 var (
 	retry  = schedule.Exponential(10 * time.Millisecond).Capped(200 * time.Millisecond).Jittered().And(schedule.Recurs(10))
 	commit = fold.New[error](func(b booking) string { return b.guest }, (*store).read, seat, (*store).commit, retry)
 	write  = projected.WholeRecord(commit, func(r record) bool { return r.pending }, (*store).project)
 )
 
+// startSweeper updates stale views in the background, such as the view of a process that crashed after its commit.
+func startSweeper(s *store) (stop func()) {
+	sweeper := projected.NewSweeper(write, s, (*store).pendingKeys)
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { sweeper.Run(ctx) })
+
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
 func main() {
 	ctx := context.Background()
 	s := &store{records: map[string]record{}, view: map[string][]string{}}
+
+	stopSweeper := startSweeper(s)
+	defer stopSweeper()
+
 	lanes := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(b booking) string { return b.show }, write.Provide(s).Call)
 	defer lanes.Close(ctx)
 
