@@ -414,6 +414,27 @@ func TestJSONStoresHealthyTypesWithAnUnmarshalMethod(t *testing.T) {
 	}
 }
 
+// grownAccount was once stored as a bare balance.
+type grownAccount struct{ Balance, Rejected int }
+
+func (a *grownAccount) UnmarshalJSON(text []byte) error {
+	if json.Unmarshal(text, &a.Balance) == nil {
+		return nil
+	}
+	type plain grownAccount
+	return json.Unmarshal(text, (*plain)(a))
+}
+
+func TestJSONLetsAnUnmarshalMethodReadAnEarlierForm(t *testing.T) {
+	t.Parallel()
+	c := codec.JSON[grownAccount]()
+
+	assert.Equal(t, assert.Value(c.Decode([]byte("100"))), grownAccount{Balance: 100})
+
+	stored := assert.Value(c.Encode(grownAccount{1000, 1}))
+	assert.Equal(t, assert.Value(c.Decode(stored)), grownAccount{1000, 1})
+}
+
 func TestJSONDoesNotDecodeEachWrite(t *testing.T) {
 	t.Parallel()
 

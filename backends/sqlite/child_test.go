@@ -38,6 +38,9 @@ var children = map[string]func(ctx context.Context, args []string) error{
 	"open":          childOpen,
 	"die migrating": childDieMigrating,
 	"import":        childImport,
+
+	"replace a view":      childReplaceView,
+	"count until stopped": childCountUntilStopped,
 }
 
 func TestMain(m *testing.M) {

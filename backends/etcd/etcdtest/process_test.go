@@ -24,9 +24,10 @@ import (
 const (
 	nodeProcess   = "GOFERRY_ETCD_NODE"
 	writerProcess = "GOFERRY_ETCD_WRITER"
+	sharerProcess = "GOFERRY_ETCD_SHARER"
 )
 
-var parts = map[string]func(string) error{nodeProcess: beNode, writerProcess: beWriter}
+var parts = map[string]func(string) error{nodeProcess: beNode, writerProcess: beWriter, sharerProcess: beSharer}
 
 // beNode runs a node. It prints a line when the node has joined the others, and returns at the end
 // of its standard input.

@@ -12,15 +12,9 @@ import (
 	"testing"
 )
 
-// CheckAlerts starts an instance on SQLite, and checks that it passes its probes and exports every
-// metric and label value that the Prometheus rules in file use.
+// CheckAlertsOf starts an instance of program on SQLite, and checks that it passes its probes and exports
+// every metric and label value that the Prometheus rules in file use.
 // Each function of warmUp is called first, with the address of the instance.
-func CheckAlerts(t *testing.T, file string, warmUp ...func(url string)) {
-	t.Helper()
-	CheckAlertsOf(t, "", file, warmUp...)
-}
-
-// CheckAlertsOf is [CheckAlerts] with another [Instance.Program].
 func CheckAlertsOf(t *testing.T, program, file string, warmUp ...func(url string)) {
 	t.Helper()
 	rules, err := os.ReadFile(file)

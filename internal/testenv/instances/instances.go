@@ -63,13 +63,7 @@ type Pair struct {
 	turn      atomic.Uint32
 }
 
-// StartPair starts two instances, which run until the test ends.
-func StartPair(t *testing.T, store string) *Pair {
-	t.Helper()
-	return StartPairOf(t, "", store)
-}
-
-// StartPairOf is [StartPair] with another [Instance.Program].
+// StartPairOf starts two instances of program, which run until the test ends.
 func StartPairOf(t *testing.T, program, store string) *Pair {
 	t.Helper()
 	p := &Pair{store: store}
