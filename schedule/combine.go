@@ -179,7 +179,7 @@ func (s Schedule) Jittered() Schedule { return s.JitteredBetween(0.8, 1.2) }
 // JitteredBetween multiplies each delay of s by a factor drawn uniformly between low and high. It
 // panics unless both are finite and 0 <= low <= high.
 //
-// It also spreads the wait that an error asks for, or the calls that a store has throttled together
+// It also spreads the wait that an error asks for, or requests that a store has throttled together
 // would return together. That wait only grows, by a random fraction below high-low of itself, or of
 // a second if that is less. So [Schedule.Jittered] turns five seconds into 5 to 5.4.
 func (s Schedule) JitteredBetween(low, high float64) Schedule {

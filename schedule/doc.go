@@ -20,8 +20,8 @@
 //   - Errors: [Schedule.While], [Schedule.Until], [WhileFailure], [Schedule.Tap].
 //   - Adjusting delays: [Schedule.Jittered], [Schedule.JitteredBetween], [Schedule.Capped],
 //     [Schedule.AddDelay], [Schedule.Delayed].
-//   - Running: [Retry], [RetryFailures], [Repeat], [Schedule.Start] and [Run.Next], [Sleep].
-//   - Inside a ferry's batch: [Pause], [Holding].
+//   - Running: [Retry], [Repeat], [Schedule.Start] and [Run.Next], [Sleep].
+//   - Inside a ferry's batch function: [RetryFailures], [Pause], [Holding].
 //
 // # Concurrency
 //

@@ -11,7 +11,8 @@ import (
 )
 
 // Retry runs op until it succeeds, s ends, or ctx ends, and returns what the last run returned.
-// Between two runs it sleeps.
+// Between two runs it sleeps. Inside a ferry's batch function, that keeps the batch's slot from other
+// keys, so use [RetryFailures] there.
 //
 // It asks s after each failure. It does not run op again after an error that is permanent, and
 // waits at least as long as an error asks for: see the failure package.
@@ -26,9 +27,9 @@ func Retry[T any](ctx context.Context, s Schedule, op func(context.Context) (T, 
 	return retry[error](ctx, s, Sleep, op)
 }
 
-// RetryFailures is [Retry] for a call of a ferry: between two runs it does not [Sleep] but [Pause],
-// so that other calls go on. It retries only failures that are or wrap an E. After any other error
-// it returns, without asking the schedule.
+// RetryFailures is [Retry] for a ferry's batch function. Between two runs it waits with [Pause], so
+// that other keys can use the batch's slot. It retries only failures that are or wrap an E, which with
+// E = error means all failures. After any other error it returns, without asking the schedule.
 func RetryFailures[E error, T any](ctx context.Context, s Schedule, op func(context.Context) (T, error)) (T, error) {
 	return retry[E](ctx, s, Pause, op)
 }
@@ -149,7 +150,7 @@ func cutShort(ctx context.Context, err, before error) error {
 type onRetryKey struct{}
 
 // OnRetry returns a context in which f is called for every retry, after the run that failed with
-// err and before the delay. It is for counting or tracing the retries of one call, through all the
+// err and before the delay. It is for counting or tracing the retries of one operation, through all the
 // packages that retry in it, where [Schedule.Tap] is for one schedule. The goroutine that retries
 // calls f. If ctx has such a function already, that is called after f.
 func OnRetry(ctx context.Context, f func(err error, delay time.Duration)) context.Context {
