@@ -22,7 +22,7 @@ func account(e Entry) string { return e.Account }
 func ExamplePerKey() {
 	balances := map[string]int{}
 	write := func(_ context.Context, account string, entries []Entry) ([]int, error) {
-		var outs []int // It needs no lock: there is one call at a time for each account, and here there is only one account.
+		var outs []int // It needs no lock: there is one batch at a time for each account, and here there is only one account.
 		for _, e := range entries {
 			balances[account] += e.Amount
 			outs = append(outs, balances[account])

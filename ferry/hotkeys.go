@@ -8,12 +8,18 @@ import (
 	"sync"
 )
 
-// HotKeys finds the keys that had the most inputs lately, in a fixed amount of memory, however many
-// keys there are. The zero value is ready for use: give its [HotKeys.Observer] to Config.Observer.
-// Its methods may be called concurrently.
+// HotKeys finds the keys that have had the most inputs lately. Use it when a ferry is overloaded and
+// you do not know by which key:
 //
-// The result is estimated from a sample of the batches: a key that has many more inputs than the
-// others is found, but the order of similar ones is up to chance.
+//	var hot ferry.HotKeys
+//	config.Observer = hot.Observer()
+//	...
+//	fmt.Println(hot.Hottest(5))
+//
+// It samples the batches, and takes a fixed amount of memory however many keys there are. It finds a
+// key that has many more inputs than the others, but the order of similar keys is up to chance.
+//
+// The zero value is ready for use, and its methods are safe for concurrent use.
 type HotKeys struct {
 	mu    sync.Mutex
 	total int      // guarded by mu; the number of all inputs counted, halved together with the counts
@@ -26,7 +32,7 @@ type hotKey struct {
 	count int
 }
 
-// HotKey is a key and its share of all recent inputs, estimated, from 0 to 1.
+// HotKey is a key with its estimated share of all recent inputs, from 0 to 1.
 type HotKey struct {
 	Key   any
 	Share float64
@@ -89,7 +95,7 @@ func (h *HotKeys) halveLocked() {
 	}
 }
 
-// Hottest returns at most n keys, 32 at most, the hottest first.
+// Hottest returns up to n keys, the hottest first. It never returns more than 32.
 func (h *HotKeys) Hottest(n int) []HotKey {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -19,30 +19,38 @@ import (
 //
 // A search of the queues could replace the chain, but each failed batch would then visit the blocked inputs of all keys.
 
-// ErrSkipped means that [Ferry.SubmitInOrder] has not written an input, because an earlier one of its key had failed. It is
-// not permanent. It is the same value as goferry.ErrSkipped.
+// ErrSkipped means that [Ferry.SubmitInOrder] has not written an input, because an earlier input of its
+// key had failed. Submit it again, after that earlier input. It is not permanent, and is the same value
+// as goferry.ErrSkipped.
 var ErrSkipped = errors.New("goferry: skipped after an earlier request of the key failed")
 
 var errNoOrder = failure.New("ferry: SubmitInOrder needs a ferry that keeps each key's order, which Keyless, Lookup and WithRank do not")
 
-// SubmitInOrder is [Ferry.SubmitAll] for inputs that must not overtake each other, such as the lines of a file. Once an
-// input has failed, for any reason, no later input of its key from this call is sent. Those fail with [ErrSkipped], unless
-// they have an error of their own, such as that of ctx. Other keys and other callers go on. An output stops nothing, even
-// if it is a rejection by a pipeline's step.
+// SubmitInOrder is [Ferry.SubmitAll] for inputs that must not overtake each other, such as the lines of
+// a file.
 //
-// So if the store deduplicates, you may resubmit all inputs, or the failed ones in their order, without any that you choose
-// to drop. Do that before you submit newer inputs of their keys: see docs/lanes.md#importing-in-order.
+// Suppose that lines 1 to 3 are for one account, and the batch with line 2 fails. Line 3 is then not
+// sent, and fails with [ErrSkipped], unless it has an error of its own, such as that of ctx. Any error
+// stops a key's later inputs in this way. Other keys go on, and so do other callers of the same key.
 //
-// An outbox repeats this method's latest rejections, so a rejected input keeps its place if you resubmit it. For that, a
-// wrapper around its Call must pass on the context. In a plain fold or a log, let the step store its rejections, or such an
-// input is decided again, after the later ones.
+// If your store recognizes inputs that it already has, you can then resubmit all lines, or only the
+// failed lines in their order. You may leave out a line that you give up on. Finish those lines before
+// you submit newer inputs of the same keys. docs/lanes.md#importing-in-order has a whole importer.
 //
-// A batch function that returns [InputErrors] has already decided its whole batch, so only the inputs after that batch
-// are skipped. To keep the order, it must itself fail all inputs after the first that fails.
+// A rejection by a pipeline's step is an output, and stops nothing. That matters when you resubmit: a
+// withdrawal that was rejected on line 2 could be accepted the second time, after the deposit on line
+// 3. An outbox prevents that by repeating its latest rejections to SubmitInOrder, provided that any
+// wrapper around its Call passes on the context. In a plain fold or a log, let the step store its
+// rejections.
 //
-// A skipped input counts as sent if it was in a batch that was split. If the key function panics, its input may belong to
-// any key, so all later inputs are skipped. A ferry that is [Keyless], is a [Lookup] or has ranks sends nothing, and fails
-// every input with a permanent error.
+// If the batch function returns [InputErrors], it has already decided every input of its batch, so the
+// ferry can skip only the inputs of later batches. To keep the order, the batch function must itself
+// fail all inputs after the first that fails.
+//
+// A ferry that is [Keyless], is a [Lookup] or has ranks does not keep the order of submission, so there
+// SubmitInOrder sends nothing, and fails every input with a permanent error. If the key function
+// panics, its input could belong to any key, so all later inputs are skipped. A skipped input counts as
+// sent if it was in a batch that was split.
 func (f *Ferry[K, I, O]) SubmitInOrder(ctx context.Context, inputs []I) ([]O, []error) {
 	return f.core.submitInOrder(ctx, inputs)
 }

@@ -8,30 +8,38 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// Observer has functions that a ferry calls when something happens. Each may be nil, and is called
-// concurrently. The ferry holds no lock meanwhile, but the batch or the caller in question waits,
-// so they should be quick. A panic of one is at most logged, by [LogObserver], because observing
-// must not change what callers get.
+// Observer has hooks for logs, metrics and traces. Any hook may be nil. [LogObserver], [LogSlow] and
+// [HotKeys] provide observers, and [Observers] joins several.
+//
+// Hooks run concurrently, and without the ferry's lock. Keep them quick, because the batch or the
+// caller that they report on waits for them. A panic in a hook does not change what callers get: it is
+// recovered, and logged if a LogObserver is joined to the observer.
 type Observer struct {
-	// BatchStarted is called before each call, with the context for it. The call gets the context
-	// that BatchStarted returns: the same, or one derived from it, with the span of a trace for
-	// example. [Callers] returns the contexts to link it to.
+	// BatchStarted runs before each batch, and returns the context that the batch function gets. Return
+	// ctx, or a context derived from it, for example with the span of a trace. [Callers] returns the
+	// contexts to link that span to.
 	BatchStarted func(ctx context.Context, b Batch) context.Context
-	// BatchEnded is called after each call that returned, panicked or ended its goroutine, with the
-	// context that BatchStarted returned and the error of the call, which is an [InputErrors] if
-	// only some inputs have failed. The callers of the batch get their answers afterwards.
+
+	// BatchEnded runs after the batch function has returned, panicked or ended its goroutine, and
+	// before the callers get their answers. ctx is the context that BatchStarted returned. err is the
+	// batch's error, which is an [InputErrors] if only some inputs have failed.
 	//
-	// A transient error of the whole call also matches the error of the call's context, if that had
-	// ended, even if the client's own error does not.
+	// Compare err with errors.Is. If the whole batch has failed after its context had ended, and the
+	// failure is not permanent, err also matches the context's error, even if the store's own error
+	// does not.
 	BatchEnded func(ctx context.Context, b Batch, err error)
-	// Overdue is called for each batch whose call has not returned within Config.CancelGrace after
-	// its context ended, by its deadline or by Close. Its callers get their errors afterwards. Its
-	// key stays taken until the call returns, and so does its slot unless it has stalled.
+
+	// Overdue runs if Config.BatchTimeout or Close has ended a batch's context, and the batch function
+	// does not return within Config.CancelGrace. The callers get their errors afterwards. The key stays
+	// blocked until the batch function returns, and the batch keeps its slot unless it has stalled.
 	Overdue func(b Batch)
-	// ProjectionFailed is called when a projection fails or panics after its callers have stopped waiting
-	// for it: see Config.StallAfter. The view stays pending.
+
+	// ProjectionFailed runs if an update of a view fails or panics after its callers have stopped
+	// waiting for it (see Config.StallAfter), so that no caller gets the error. The view stays pending
+	// until a sweeper or a later batch updates it.
 	ProjectionFailed func(key any, err error)
-	// Overloaded is called for each input that was rejected because the limit bound was reached.
+
+	// Overloaded runs for each input that the queue has refused. bound is the limit that was reached.
 	Overloaded func(key any, bound Bound)
 
 	// panicked gets errors that fail no batch, and logs those that are panics. Only LogObserver and Observers set it.
@@ -40,29 +48,37 @@ type Observer struct {
 	_ struct{}
 }
 
-// Batch describes one call to an [Observer].
+// Batch describes one batch to an [Observer]. Split, Abandoned and Throttled are set only for
+// BatchEnded.
 type Batch struct {
 	// Key is the key of the batch.
 	Key any
-	// Size is the number of its inputs, Weight their weight.
+
+	// Size is the number of its inputs, and Weight is their total weight.
 	Size, Weight int
-	// Wait is the time from the submission of its oldest input to the start of the call.
+
+	// Wait is the time from the submission of its oldest input to Start.
 	Wait time.Duration
-	// Start is when the call began.
+
+	// Start is when the batch started.
 	Start time.Time
-	// Lanes is the number of keys that had an input waiting, queued or in flight when the call
-	// began.
+
+	// Lanes is the number of active keys at Start, as in [Stats].
 	Lanes int
-	// Split is set, for BatchEnded only, when the call wrote nothing and may succeed with fewer
-	// inputs. The batch is then split and retried, and no caller gets the error of this call.
+
+	// Split says that the batch has failed without writing anything, and that its inputs will be sent
+	// again in smaller batches. No caller gets this batch's error.
 	Split bool
-	// Abandoned is, for BatchEnded only, the number of inputs whose callers left without a result
-	// during the call.
+
+	// Abandoned is the number of inputs whose callers left without a result while the batch ran.
 	Abandoned int
-	// Throttled is, for BatchEnded only, the number of the call's attempts that the store rejected for
-	// now, because it was throttled, busy or down. Their errors are a [failure.RetryAfter] or a
-	// [failure.NotWritten], and neither a conflict nor permanent. The attempts are the call itself and
-	// those that package schedule has retried in it. Each request that throttle.Retry resends counts too.
+
+	// Throttled is the number of attempts that the store refused for the time being, because it was
+	// throttling, busy or down. The error of such an attempt is a [failure.RetryAfter] or a
+	// [failure.NotWritten], and is neither a conflict nor permanent.
+	//
+	// The count covers the batch's final error, each error that package schedule has retried within the
+	// batch, and each request that throttle.Retry has resent.
 	Throttled int
 
 	// readRecovered is set, for BatchEnded only, if the call has failed although the store served one of its reads

@@ -5,10 +5,11 @@ import (
 	"slices"
 )
 
-// Observers joins several observers into one. BatchStarted is called in their order, and each gets
-// the context that the one before it returned. BatchEnded is called in the reverse order, as
-// deferred functions are, with the context that the last BatchStarted returned. A panic of one does
-// not keep the others from being called.
+// Observers joins several observers into one.
+//
+// Their BatchStarted hooks run in the given order, and each gets the context that the previous hook
+// returned. Their BatchEnded hooks run in reverse order, as deferred functions do, and all get the
+// context that the last BatchStarted returned. If one hook panics, the others still run.
 func Observers(observers ...Observer) Observer {
 	given := slices.Clone(observers)
 	panicked := func(ctx context.Context, message string, err error) {
