@@ -12,7 +12,7 @@ import (
 )
 
 // Stock is the record of an article: how much is left, the orders that were served, and the
-// version, which is the fence.
+// version.
 type Stock struct {
 	Version int
 	Left    int
@@ -57,38 +57,40 @@ func (w *Warehouse) Write(_ context.Context, article string, read, next Stock) (
 	return next, nil
 }
 
-// take is the step. It finds replays, refuses an order for more than is left, and serves all
+// take is the step. It recognizes duplicates, rejects an order for more than is left, and serves all
 // others.
-func take(s Stock, o Order) (Stock, string, bool) {
+func take(s Stock, o Order) (next Stock, taken, changed bool) {
 	switch {
 	case slices.Contains(s.Orders, o.ID):
-		return s, "taken before", false
+		return s, true, false // A duplicate gets its first result.
 	case o.Take > s.Left:
-		return s, fmt.Sprint("only ", s.Left, " left"), false
+		return s, false, false // A rejection is a result, and not an error.
 	}
 	s.Left -= o.Take
-	s.Orders = append(slices.Clip(s.Orders), o.ID)
-	return s, fmt.Sprint("taken, ", s.Left, " left"), true
+	s.Orders = append(slices.Clip(s.Orders), o.ID) // Clip makes append copy.
+	return s, true, true
 }
 
 var takeStock = fold.New[*StockError](Order.Ident, (*Warehouse).Read, take, (*Warehouse).Write,
 	schedule.Exponential(10*time.Millisecond).Jittered().And(schedule.Recurs(5)))
 
+// The first attempt reads 10 boxes, but another program sells 6 before the write. The second attempt reads 4, which is
+// enough for only one of the two orders. The third input repeats the first.
 func Example() {
 	warehouse := &Warehouse{stock: map[string]Stock{"tea": {Version: 1, Left: 10}}}
 	warehouse.rival = func() { warehouse.stock["tea"] = Stock{Version: 2, Left: 4, Orders: []string{"theirs"}} }
 
 	orders := []Order{{"o1", "tea", 3}, {"o2", "tea", 3}, {"o1", "tea", 3}}
-	answers, err := takeStock.Provide(warehouse).Call(context.Background(), "tea", orders)
-	for i, answer := range answers {
-		fmt.Println(orders[i].ID, answer)
+	results, err := takeStock.Provide(warehouse).Call(context.Background(), "tea", orders)
+	for i, taken := range results {
+		fmt.Println(orders[i].ID, "taken:", taken)
 	}
-	fmt.Println(err)
+	fmt.Println("left:", warehouse.stock["tea"].Left, "error:", err)
 	// Output:
-	// o1 taken, 1 left
-	// o2 only 1 left
-	// o1 taken before
-	// <nil>
+	// o1 taken: true
+	// o2 taken: false
+	// o1 taken: true
+	// left: 1 error: <nil>
 }
 
 func ExampleError() {

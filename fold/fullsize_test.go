@@ -17,9 +17,22 @@ import (
 	"github.com/goferry/goferry/internal/suites/fullsize"
 )
 
+// takeAndTell is the example's step, with a result that also shows what the step has seen.
+func takeAndTell(s Stock, o Order) (next Stock, answer string, changed bool) {
+	next, taken, changed := take(s, o)
+
+	switch {
+	case !taken:
+		return s, fmt.Sprint("only ", s.Left, " left"), false
+	case !changed:
+		return s, "taken before", false
+	}
+	return next, fmt.Sprint("taken, ", next.Left, " left"), true
+}
+
 // remoteStock returns takeStock for a warehouse behind the network of run. Its requests hold mu, because a Warehouse has no lock.
 func remoteStock(run *fullsize.Run, mu *sync.Mutex) fold.FoldWrite[*Warehouse, *StockError, string, Order, string, Stock, string] {
-	remote := takeStock
+	remote := fold.New[*StockError](takeStock.ID, takeStock.Read, takeAndTell, takeStock.Write, takeStock.Retry)
 
 	remote.Read = func(w *Warehouse, ctx context.Context, article string) (stock Stock, err error) {
 		run.Read(func() {
@@ -43,7 +56,7 @@ func remoteStock(run *fullsize.Run, mu *sync.Mutex) fold.FoldWrite[*Warehouse, *
 	return remote
 }
 
-// The example tells a duplicate only "taken before", so the model gets each order's position from the record. The
+// A duplicate is told only "taken before", so the model gets each order's position from the record. The
 // answers are checked afterwards. An order of a negative amount returns pieces.
 func TestTheWarehouseAtFullSize(t *testing.T) {
 	fullsize.AloneAndShared(t, func(t *testing.T, run *fullsize.Run) {
