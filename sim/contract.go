@@ -13,24 +13,27 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// ContractKit is the [Kit] of a store that implements an interface of package backends. Its inputs
-// are names. A name is also its own ID and its own row, and a record's body is a list of names.
+// ContractKit is the [Kit] that [ForViewStore] and [ForRowStore] return. It brings its own step, whose inputs
+// are strings, called names. A name is also its own ID and its own row, and a record's body is a list of
+// names.
 type ContractKit[R any] = Kit[R, *backends.Error, string, string, string, backends.Record[[]string], int]
 
-// ForViewStore returns the Kit of a store that implements [backends.ViewStore]. It sets the fields
-// that every Kit needs, Delete if the store has that method, and Park if it is a [backends.Parker].
-// open returns a store whose view is the list of names itself, and view reads that view:
+// ForViewStore returns the Kit of a store that implements [backends.ViewStore]. open returns a store whose
+// view is the list of names itself, and view reads that view:
 //
 //	func TestStore(t *testing.T) {
 //		open := func(t *testing.T) *Store { return New(slices.Clone[[]string]) }
 //		sim.ForViewStore(open, (*Store).View).Test(t)
 //	}
 //
-// Keys may have any bytes, and names are text. If the store takes only text as keys, set Key to
+// ForViewStore sets every required field of the Kit. It also sets Delete if the store has that method, and
+// Park if the store is a [backends.Parker].
+//
+// By default, keys may have any bytes, and names are text. If the store takes only text as keys, set Key to
 // [AnyText]. If it takes any bytes as names, set Input to a function that returns [AnyBytes].
 //
-// If the view is a second object or keeps a checkpoint, so that Project may succeed for a record that has
-// changed since, set [Kit.Checkpointed].
+// If the view is a second object or keeps a checkpoint, Project may succeed for a record that has changed
+// since it was read. Set [Kit.Checkpointed] to allow that.
 func ForViewStore[R backends.ViewStore[string, []string]](
 	open func(t *testing.T) R,
 	view func(store R, ctx context.Context, key string) (names []string, ok bool, err error),
@@ -44,9 +47,9 @@ func ForViewStore[R backends.ViewStore[string, []string]](
 	return k
 }
 
-// ForRowStore returns the Kit of a store that implements [backends.RowStore], as [ForViewStore]
-// does for a ViewStore. open returns a store that makes its rows with [EachName], and rows reads
-// them. The test projects views in both ways: row by row, and with ProjectRows.
+// ForRowStore returns the Kit of a store that implements [backends.RowStore], with the same fields set as by
+// [ForViewStore]. open returns a store that makes its rows with [EachName], and rows reads the rows of a key.
+// The test projects in both ways that the interface has: row by row, and with ProjectRows.
 func ForRowStore[R backends.RowStore[string, []string, string, string]](
 	open func(t *testing.T) R,
 	rows func(store R, ctx context.Context, key string) (names []string, err error),

@@ -22,10 +22,11 @@ const (
 	ackPrefix = "sim: acknowledged "
 )
 
-// WriteForever is what the process of [Child] calls: it writes to env with several goroutines, and
-// prints a line for every input that was acknowledged, until the process is killed. It returns an
-// error if a field of the Kit is missing, if no test has started this process, or when 200 calls in
-// a row have failed.
+// WriteForever is the work of the process that [Child] starts. It writes to env from several goroutines until
+// the process is killed, and prints a line for every acknowledged input, which the test reads.
+//
+// It returns an error if a required field of the Kit is missing, if no test has started this process, or once
+// 200 batches in a row have failed.
 func (k *Kit[R, E, K, I, ID, S, O]) WriteForever(env R) error {
 	if err := k.prepare(); err != nil {
 		return fmt.Errorf("sim: %w", err)

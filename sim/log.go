@@ -17,20 +17,24 @@ import (
 // LogKit is the [Kit] of a store that keeps logs: see [ForLogStore].
 type LogKit[R any] = Kit[R, *backends.Error, string, string, string, NameLog, int]
 
-// NameLog is a log of names, with the IDs of all its entries for the kit to compare.
+// NameLog is the record of a [LogKit]: a log whose entries are names, together with the IDs of all its
+// entries, which the Kit compares.
 type NameLog struct {
 	backends.Log[int, string, string]
 	all []string
 }
 
-// ForLogStore returns the kit of a [backends.LogStore]. The state is the number of entries, and an
-// entry is a name, which is also its ID. The kit registers a view, "kit", that consists of the
-// entries below its checkpoint, except those recorded as skipped. It sets Delete if the store has
-// that method. See also [ForViewStore].
+// ForLogStore returns the Kit of a store that implements [backends.LogStore]. It sets every required field,
+// and Delete if the store has that method.
 //
-// Finally it registers the view "kit-late" and checks the stored state, Register, Lag and duplicate IDs,
-// as well as Keys, Trim and Drop if the store has them. For an engine of package durable,
-// also run [github.com/goferry/goferry/backends/durable/enginetest].
+// The Kit brings its own step. An entry is a string, called a name, which is also its ID, and the state is
+// the number of entries. The Kit registers a view named "kit". That view writes nothing: it counts as having
+// the entries below its checkpoint, except those that are recorded as skipped.
+//
+// At the end the Kit registers a second view, "kit-late". It then checks the stored state, Register, Lag and
+// duplicate IDs, and also Keys, Trim and Drop if the store has them.
+//
+// For an engine of package durable, also run [github.com/goferry/goferry/backends/durable/enginetest].
 func ForLogStore[R backends.LogStore[string, int, string, string]](open func(t *testing.T) R) *LogKit[R] {
 	view := projected.Tail("kit", func(_ R, _ context.Context, _ string, rows []backends.At[string, string]) []error {
 		return make([]error, len(rows))
@@ -70,9 +74,12 @@ func ForLogStore[R backends.LogStore[string, int, string, string]](open func(t *
 	return k
 }
 
-// ForLogView is [ForLogStore] with your own view, and a function that returns the names in a key's
-// view. The kit inspects the state between a commit and its projection: give a view of
-// [projected.InTx] the store's Commit, except in a [Child] process.
+// ForLogView is like [ForLogStore], but tests a view of yours. shown returns the names that the view has for
+// a key.
+//
+// The Kit inspects the store between a commit and its projection, so the two must be separate. If the view
+// comes from [projected.InTx], set its field Commit to the store's method Commit. Leave that field as it is
+// in a [Child] process.
 func ForLogView[R backends.LogStore[string, int, string, string]](
 	open func(t *testing.T) R,
 	view projected.LogView[R, string, string, backends.Log[int, string, string]],

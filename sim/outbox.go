@@ -15,51 +15,68 @@ import (
 	"github.com/goferry/goferry/sim/internal/tablecheck"
 )
 
-// ForOutbox returns the Kit of the requests of an [outbox.Table], with every field that a Kit needs:
+// ForOutbox returns the Kit that tests your implementation of [outbox.Table], with every required field set:
 //
 //	sim.ForOutbox(openTable, config, func(id string) Receipt { return Receipt{Note: id} }).Test(t)
 //
-// open returns a table, and config is that of your pipeline. row returns the row of an ID, which Find must
-// return unchanged. Fill in all its fields, and make each of them differ between IDs.
+// open returns a table, and config is that of your pipeline. row makes the row of an ID, which Find must
+// return unchanged. Fill in all fields of the row, and let each field differ between IDs, or the Kit cannot
+// see that two rows were mixed up.
 //
-// The Kit is not meant for postgres.OpenTable, whose requests are goferry's own, and whose constraints may refuse the keys
-// and rows that the Kit makes up. Give such a table to [ForOutboxStep].
+// The Kit first checks each method by itself, and then runs a pipeline on the table. In its reports of that
+// pipeline, a read is Get and Find, a commit is Swap, and a projection is Insert and Swap.
 //
-// The table must take the short strings of [AnyText] as keys and IDs. The Kit also tries similar names, names of up
-// to 5,000 bytes and a record of 70 KB, each of which the table must either reject or keep exactly. After a rejection it must
-// work again within 15 seconds. Set Key and Input only if your store takes less, because plain names switch checks off. A prefix
-// before the default Key does not. An outbox refuses the empty ID, so the Kit uses "not empty" in its place.
-// Input must be able to make 900 different IDs for a key.
+// Do not use it for a table of postgres.OpenTable. Its methods are goferry's own, and its constraints may
+// refuse the keys and rows that the Kit makes up. Give such a table to [ForOutboxStep].
 //
-// The Kit notices if a table joins the key and the ID with a common separator, such as a colon. It misses
-// the same mistake with a longer one, as in key + ":row:" + id. If Key returns UUIDs, the Kit makes up another one, and tries
-// it in lower and in upper case. The table may reject a spelling, or ignore case in its records and its rows alike.
+// # Further fields to set
 //
-// If config has a Window, the Kit does not call Find, so set View to a function that returns each delivered ID once.
+// Set Server.Address and Server.Dial, or the Kit misses a method that hides the error of a lost connection.
 //
-// If the table is a fake that can throttle, also set [Kit.RefuseRow], to a function that asserts the table's type:
+// If config has a Window, the Kit does not call Find. Set View to a function that returns each delivered ID
+// once.
+//
+// If the table is a fake that can throttle, set [Kit.RefuseRow] to a function that asserts the table's type:
 //
 //	kit.RefuseRow = func(table outbox.Table[Receipt], key, id string) func() { return table.(*fake).refuse(key, id) }
 //
-// Only [Kit.Test] uses that field and compares the contents of rows. [Kit.Play] fails a projection as a whole.
+// Only [Kit.Test] uses RefuseRow and compares the contents of rows. [Kit.Play] fails a projection as a whole.
 //
-// The Kit first checks each request by itself, and then runs a pipeline on them. In its reports of that
-// pipeline, a read is Get and Find, a commit is Swap, and a projection is Insert and Swap. Set Server.Address and Server.Dial,
-// or it misses a method that hides the error of a lost connection.
+// # Keys and IDs
 //
-// The Kit fails a Swap, or a commit of [outbox.Atomic], that fetches its token with a read after the write. [Kit.Test],
-// which calls a token a fence, has the limits of that check.
+// The table must take the short strings of [AnyText] as keys and IDs. An outbox refuses the empty ID, so the
+// Kit uses "not empty" in its place. The Kit also tries similar names, names of up to 5,000 bytes, and a
+// record of 70 KB. The table must either refuse each of these or keep it exactly, and after a refusal it must
+// work again within 15 seconds.
 //
-// If open returns a result of [outbox.Atomic], [Kit.Test] also checks the sixth request. Whatever config says, it then
-// runs the pipeline twice: with that request and a cache, and without them. Let Server.Dial and the other functions that
-// open the table return such a result too. RefuseRow, View and SecondHandle cannot assert its type, so keep your store in a variable.
+// Set Key and Input only if your store cannot take those short strings, because plain names switch checks
+// off. A prefix before the default Key switches nothing off. Input must be able to make 900 different IDs for
+// a key. If Key returns UUIDs, the Kit makes up another UUID, and tries it in lower and in upper case. The
+// table may refuse one spelling, or ignore case in both its records and its rows.
 //
-// The sixth request must refuse a duplicate whose row differs from the first. To test that, the Kit offers it a row with
-// changed times, and the row of another ID. The table may refuse both.
+// A table that names its rows key + ":" + id confuses the key "a" and the ID "b:c" with the key "a:b" and the
+// ID "c". The Kit finds that mistake for common separators, but misses it for a longer one such as ":row:".
 //
-// If config has CacheBytes, the sixth request must not give every new key the same token, as a counter per
-// key does. The Kit misses a counter that is combined with the key or shared by all keys, and a clock that ticks between any
-// two of its writes.
+// # Tokens
+//
+// A Swap that fetches its new token with a read after the write may get the token of another writer. The Kit
+// fails such a Swap, and such a commit of [outbox.Atomic]. For the limits of that check, see what [Kit.Test]
+// says about the version that Write returns.
+//
+// # A table with transactions
+//
+// If open returns a result of [outbox.Atomic], [Kit.Test] also checks the commit function that you gave to
+// Atomic. Whatever config says, it runs the pipeline twice: with that function and a cache, as the subtest
+// "six requests", and without them, as "five requests". Let Server.Dial and the other functions that open the
+// table return a result of Atomic too. RefuseRow, View and SecondHandle then cannot assert the table's type,
+// so keep your store in a variable.
+//
+// The commit function must refuse a duplicate even if its row differs from the first. To test that, the Kit
+// offers it a row with changed times, and the row of another ID. The table may refuse both.
+//
+// If config has CacheBytes, the commit function must not give every new key the same token, as a counter per
+// key does. The Kit finds that counter. It misses a counter that is combined with the key or shared by all
+// keys, and a clock that ticks between any two of the Kit's writes.
 func ForOutbox[T outbox.Table[Row], Row any](
 	open func(t *testing.T) T, config outbox.Config, row func(id string) Row,
 ) *Kit[outbox.Table[Row], error, string, string, string, outbox.Record[[]string, Row], outbox.Result[Row]] {

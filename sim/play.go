@@ -8,30 +8,35 @@ import (
 	"github.com/goferry/goferry/sim/internal/kit"
 )
 
-// Scenario lists the processes and the fault budget of a history of [Kit.Play].
+// Scenario says who takes part in a history of [Kit.Play], and how much may go wrong.
 type Scenario struct {
-	// Writers has one string for each writer, whose names are w1, w2 and so on. A string has the
-	// calls of the writer, separated by spaces, and each letter is an input: "a bc" submits the
-	// input a and, when that call has returned, b and c in one batch. The letter a is input 0 of
-	// [Kit.Input], and z is input 25.
+	// Writers has one string for each writer. The writers are named w1, w2 and so on.
+	//
+	// In a string, each letter is an input, and spaces separate the batches. "a bc" submits the input a,
+	// waits for the answer, and then submits b and c in one batch. The letter a is input 0 of [Kit.Input],
+	// and z is input 25.
 	Writers []string
-	// Sweepers is the number of sweepers, whose names are s1, s2 and so on. Each resumes the key
-	// once.
+
+	// Sweepers is the number of sweepers, which are named s1, s2 and so on. Each visits the key once.
 	Sweepers int
-	// Retries is the maximum number of retries per call.
+
+	// Retries is how often each batch may be retried.
 	Retries int
 	// Faults is how many operations may fail, and Crashes is how many times a process may crash.
 	Faults, Crashes int
 }
 
-// History is what happened to one key in a call of [Kit.Play].
+// History is the result of [Kit.Play]: what has happened to the key, and whether a law was broken.
 type History struct {
 	// Err names the law that was broken and says what to fix. It is nil if no law was broken.
 	Err error
-	// ScriptErr names the first step of a [Script] that never happened. It is separate from Err,
-	// because a script may have spare steps on purpose, as when it serves several stores. It is nil
-	// if a law was broken, or if the script was wrapped in another function. Play also prints the
-	// first ScriptErr of a Kit to standard error.
+
+	// ScriptErr names the first step of a [Script] that never happened. Check it, or a misspelled step makes
+	// a test pass without its fault. It is separate from Err because a script may have spare steps on
+	// purpose, as when it serves several stores.
+	//
+	// ScriptErr is nil if a law was broken, or if you have wrapped the script in another function. Play also
+	// prints the first ScriptErr of each Kit to standard error.
 	ScriptErr error
 
 	text string
@@ -41,12 +46,26 @@ type History struct {
 // broken, the table follows the text of Err.
 func (h *History) String() string { return h.text }
 
-// Play makes one history of the pipeline with the store env, on a new key. Whenever more than one
-// thing can happen next, Play calls next with the options, and does the one whose index next
-// returns. The options have names such as "w1 commit", "w1 commit reply lost", "w1 project crashes,
-// write delayed" or "w1's project lands". With the first option the process that went on last goes
-// on, without a fault. [Script] chooses options by their names. A property test chooses them at
-// random:
+// Play runs one history of the pipeline on the store env, with a new key, and lets you choose the faults. Use
+// it to reproduce a particular failure, or in a property test of your own.
+//
+// Whenever more than one thing can happen, Play calls next with the options, and next returns the index of
+// its choice. The options have names such as "w1 commit", "w1 commit reply lost", "w1 project crashes, write
+// delayed" and "w1's project lands". The first option always lets the process that ran last go on, without a
+// fault.
+//
+// [Script] chooses options by their names. Afterwards, check [History].ScriptErr as well as Err.
+//
+// When every batch has returned, one more sweeper visits the key. Writes that are still delayed arrive after
+// that. Play checks every operation against the laws of [Kit.Test], and compares the results of every batch
+// with what the store holds. Unlike in Test, the step may reject inputs, and the fold's Guess is never used.
+//
+// Play panics if a required field of the Kit is missing, or if Scenario.Writers has letters other than a to
+// z.
+//
+// # In a property test
+//
+// To choose at random, let rapid draw the index:
 //
 //	rapid.Check(t, func(t *rapid.T) {
 //		history := kit.Play(store, scenario, func(options []string) int {
@@ -58,23 +77,14 @@ func (h *History) String() string { return h.text }
 //		}
 //	})
 //
-// Call rapid.Check in a test of its own, because it panics in one that has already failed. With a Script,
-// check [History].ScriptErr afterwards, which reports a step of the script that never happened.
+// Give rapid.Check a test of its own, because it panics in a test that has already failed. Make the Kit
+// outside the property, or give each Kit an empty store, because every new Kit begins with the same key.
 //
-// When every call has returned, one more sweeper resumes the key. Writes that are still delayed
-// happen after that. Play checks every operation against the laws of [Kit.Test], and compares the
-// result of every call with what the store holds. In these histories the step may reject inputs.
-// Every call begins with a read, so only [Kit.Test] tries the fold's Guess.
-//
-// Each Kit begins with the same key. So make the Kit outside the property, or give each one an empty store.
-//
-// A failure may depend on the key, and rapid must be able to repeat it. So after a failure inside a
-// property, Play uses the same key for every other store that does not have it. For the same store,
-// it returns that failure again if the scenario, the inputs and the choices are the same. A fail
-// file does not have the key: to replay such a failure, let [Kit.Key] begin with it.
-//
-// Play panics if a field of the Kit is missing, or if Scenario.Writers has other letters than a to
-// z.
+// A failure may depend on the key, as when a store mangles "a/b", and rapid must be able to repeat the
+// failure. After a failure inside a property, Play therefore uses the same key again on every store that does
+// not have it yet. On the same store, Play returns the earlier failure if the scenario, the inputs and the
+// choices are the same. A fail file of rapid does not record the key. To replay such a failure from a file,
+// let [Kit.Key] begin with that key.
 func (k *Kit[R, E, K, I, ID, S, O]) Play(env R, s Scenario, next func(options []string) int) *History {
 	if k.subject.Log == nil {
 		if err := k.prepare(); err != nil {

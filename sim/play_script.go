@@ -7,14 +7,21 @@ import (
 	"strings"
 )
 
-// Script returns a function for [Kit.Play]. It chooses an option whose name begins with the first
-// of steps as soon as there is one, then waits for the second in the same way, and so on. In
-// between it chooses the first option, so that nothing goes wrong.
+// Script returns a function for [Kit.Play] that makes the given steps happen, in order. For example, this
+// script loses the reply to the first writer's commit, and then lets the second writer read:
 //
-// The operations are read, commit and project. With [ForRows] and [ForRowStore], missing, put and
-// clear take the place of project. The fault of read and missing is "fails". Those of a write are
-// "refused", as by a throttle, "reply lost", "reply lost, write delayed" and "crashes, write
-// delayed". Check [History.ScriptErr] to be sure that every step happened.
+//	sim.Script("w1 commit reply lost", "w2 read")
+//
+// A step is the beginning of an option's name: a process, an operation, and perhaps a fault. The script
+// chooses such an option as soon as there is one, and then waits for its next step. In between it chooses the
+// first option, so that nothing else goes wrong. Check [History.ScriptErr] to be sure that every step has
+// happened.
+//
+// The operations are read, commit and project. With [ForRows] and [ForRowStore], missing, put and clear take
+// the place of project.
+//
+// The only fault of read and missing is "fails". A write has four: "refused", as by a throttle, "reply lost",
+// "reply lost, write delayed" and "crashes, write delayed".
 func Script(steps ...string) func(options []string) int {
 	return (&script{steps}).choose
 }

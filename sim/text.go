@@ -17,10 +17,12 @@ var awkwardTexts = []string{
 
 var awkwardBytes = []string{"\x00", "a\x00b", "\x00\x00", "\x7f", "\x80", "\xff", "\xc3", "\xff\xfe", "a\xffb"}
 
-// AnyText returns the n-th of an endless list of distinct strings. A few plain ones come first,
-// then strings that some stores alter: with separators, quotes, wildcards, leading and trailing
-// spaces, different cases, two Unicode forms of one accent, the empty string and a very long one.
-// Each is valid UTF-8 without a zero byte. Use them as keys and IDs for a [Kit].
+// AnyText returns the n-th of an endless list of distinct strings, for use as keys and IDs in a [Kit]. Each
+// is valid UTF-8 without a zero byte.
+//
+// A few plain strings come first. Then come strings that some stores alter or confuse: with separators,
+// quotes, wildcards, and leading or trailing spaces, in different cases, in the two Unicode forms of one
+// accent, the empty string, and a string of 400 bytes.
 func AnyText(n int) string { return anyOf(awkwardTexts, n) }
 
 // AnyBytes is [AnyText] for stores that keep strings of any bytes. After the plain strings it
