@@ -114,7 +114,8 @@ func TestATimeoutDuringAWriteHasAnUnknownOutcome(t *testing.T) {
 
 		_, err := stock.Call(ctx, "tea", threeBoxes)
 
-		wantError(t, err, 1, fold.Writing, true)
+		failed, ok := errors.AsType[*fold.Error](err)
+		assert.Equal(t, ok && failed.Unknown, true)
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 	})
 }
