@@ -17,17 +17,24 @@ import (
 // short.
 var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Second).JitteredBetween(0.5, 1)
 
-// Await blocks until the view of key includes the entry with this ID, and returns [Projected]. If
-// ctx ends first, it returns [Committed]. Use it to answer a client that polls after a Committed result.
+// Await waits until the view of key includes the entry with this ID. Use it for a client that was told
+// [Committed], and now wants to read its own write. Await only reads, so a sweeper or a later batch
+// must do the projecting. It returns one of three statuses:
 //
-// It returns [Unknown] at once if it does not find the entry. That does not show that the entry was
-// never applied: it may still be in flight, or the record may have forgotten it, as a deduplication
-// window does. So never resubmit an input that was Committed, because it could be applied twice.
+//   - [Projected], as soon as the view includes the entry.
+//   - [Committed], if ctx ends before that.
+//   - [Unknown], at once, if the record does not have the entry.
 //
-// It changes no data. It reads the store whenever this process has projected the key, and otherwise
-// with a backoff of up to two seconds. A failed read is retried unless its error is permanent.
-// Await returns an error only if no read has succeeded. It panics if [ProjectedWrite].Find is nil.
-// On PostgreSQL with a synchronous standby, a read that finds the entry succeeds only once the standby has it.
+// Unknown does not prove that the input was never applied. Its commit may still be under way, or a
+// record that keeps only its latest IDs may have forgotten it. If an input was once Committed, never
+// resend it, whatever Await says. It could be applied twice.
+//
+// Await reads the store whenever this process has projected the key, and otherwise at intervals that
+// grow to two seconds. It retries a failed read. It returns an error only if that failure is permanent,
+// or if ctx ends before any read has succeeded. On PostgreSQL with a synchronous standby, a read that
+// finds the entry succeeds only once the standby has the entry.
+//
+// Await panics if [ProjectedWrite].Find is nil.
 func (p Provided[E, K, I, ID, O]) Await(ctx context.Context, key K, id ID) (Status, error) {
 	return p.await(ctx, key, id)
 }

@@ -47,12 +47,13 @@ func (o *outbox) publish(ctx context.Context, key string, rows []backends.At[str
 //
 //  1. Give the view a pipeline of its own, and run a sweeper for that pipeline.
 //  2. Let callers commit through another pipeline, which lacks the view, or through the FoldWrite alone.
-//  3. After each commit, call Wake with the key. If that call is lost, the key only waits for the next
-//     scan.
+//  3. After each commit, call Wake with the key. If the process crashes before that, the key only waits
+//     for the next scan.
 //
 // If a ferry and a sweeper do serve the same view, give both the same pipeline value and the same store.
-// The store's type must be comparable, as a pointer is. They then take turns, so that without faults one
-// process delivers each entry once. Several processes can still deliver duplicates to a Tail.
+// The store's type must be comparable, as a pointer is. A key's batches and the sweeper's visits then wait for
+// each other, so that without faults one process delivers each entry once. Several processes can still deliver
+// duplicates to a Tail.
 func ExampleSweeper_Wake() {
 	store := &outbox{memory.NewLog[string, int, string, string](), make(chan string)}
 	write := projected.OnLogs(func(event string) string { return event },

@@ -11,9 +11,11 @@ import (
 )
 
 var (
-	// ErrNotSweeping is the error of [Sweeper.Health] and [Sweeper.Live] while Run is not running.
+	// ErrNotSweeping is the error of [Sweeper.Health] and [Sweeper.Live] while [Sweeper.Run] is not
+	// running.
 	ErrNotSweeping = errors.New("projected: the sweeper is not running")
-	// ErrLate is the error of [Health] if a view's lag exceeds the limit.
+
+	// ErrLate is the error of the check that [Health] returns, if a key has been pending for too long.
 	ErrLate = errors.New("projected: the view is late")
 )
 
@@ -24,12 +26,18 @@ var errNoRound = errors.New("projected: the sweeper has not finished a listing y
 // fails. It is also about how long a visit waits for an earlier [Provided.Call] that has no deadline: see [ticket].
 const hungAfter = time.Minute
 
-// Health returns a check for the alerts of a service. lag asks the store how far a view is behind,
-// as durable.Store.Lag does. The check fails with [ErrLate] if something has been pending for longer
-// than maxAge, and with the error of lag if that fails.
+// Health returns a check that fails with [ErrLate] if any key has been pending for longer than maxAge.
+// Alert on it, because a view that is down gives callers no error:
 //
-// It asks the store. So it also notices that no process finishes views any more, and works in one
-// that has no sweeper.
+//	check := projected.Health(store.Lag, 5*time.Minute)
+//	...
+//	err := check(ctx)
+//
+// lag asks the store how far the view is behind. The bundled stores have the method Lag for that. If
+// lag fails, the check returns its error.
+//
+// Because the check asks the store, it works in any process, and also notices that no sweeper is
+// running anywhere. [Sweeper.Health] knows only about one sweeper.
 func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duration) func(context.Context) error {
 	return func(ctx context.Context) error {
 		current, err := lag(ctx)
@@ -45,11 +53,16 @@ func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duratio
 	}
 }
 
-// Health returns why the sweeper is not doing its work, or nil: it is not running, has not finished
-// a listing yet, the latest listing has failed, it lists the keys of the wrong view, or a
-// visit or a listing is stuck: see [Round].
-// It may be called at any time. It fails during a store outage, so use it for alerts, and
-// [Sweeper.Live] for a liveness probe.
+// Health returns nil if the sweeper is working, and otherwise one of these reasons:
+//
+//   - Run is not running, or has not finished its first scan.
+//   - The latest scan has failed.
+//   - A visit or a scan is stuck: see [Round].Stuck.
+//   - The sweeper scans for the keys of a [LogView] that its pipeline does not project.
+//
+// A visit that fails is not among the reasons, so use the function [Health] to notice a view that is
+// down. This method fails during an outage of the store, which a restart would not fix. So use it for
+// alerts, and [Sweeper.Live] for a liveness probe. It may be called at any time.
 func (s *Sweeper[K, ID]) Health() error {
 	r := s.current.Load()
 	if r == nil {
@@ -66,9 +79,9 @@ func (s *Sweeper[K, ID]) Health() error {
 	return cmp.Or(r.wiring.mismatch(), r.listingErr)
 }
 
-// Live is a liveness probe: it fails only for what a restart can fix. That is when Run is not
-// running, or when a visit or a listing has ignored the end of its context for a minute. A store or
-// a view that is down or slow does not fail it. Live does no I/O and may be called at any time.
+// Live is for a liveness probe, and fails only if a restart can help: Run is not running, or a visit or
+// a scan is still running a minute after its context has ended. A store or a view that is down or slow
+// does not fail it. Live does no I/O, and may be called at any time.
 func (s *Sweeper[K, ID]) Live() error {
 	r := s.current.Load()
 	if r == nil {

@@ -2,16 +2,18 @@ package projected
 
 import "errors"
 
-// Status says whether an input is committed and projected.
+// Status says how far an input has come: into the record, or also into the view.
 type Status int
 
 const (
-	// Unknown means that the store does not hold the input, has forgotten its ID, or could not be
-	// read. No [Outcome] has it.
+	// Unknown means that the store does not have the input, has forgotten its ID, or could not be read.
+	// [Provided.Await] can return it, but no [Outcome] has it.
 	Unknown Status = iota
-	// Projected means that the input is committed, and the view is known to include it.
+
+	// Projected means that the input is stored, and that the view includes it.
 	Projected
-	// Committed means that the input is committed, and the view is not known to include it.
+
+	// Committed means that the input is stored, and that the view may still lack it.
 	Committed
 )
 
@@ -26,36 +28,42 @@ func (s Status) String() string {
 	return "unknown"
 }
 
-// ErrNoCause is the cause of a [Committed] input that the projection returned as pending with a nil
-// error.
+// ErrNoCause is the Err of a [Committed] outcome if your Project function has reported the input's row
+// as missing, but has given nil as the reason.
 var ErrNoCause = errors.New("projected: listed as pending without a cause")
 
-// ErrStillProjecting is the cause of a [Committed] input whose ferry did not wait for the view,
-// because a deadline was near or the view is known to hang. The running projection or a sweeper
-// finishes the view.
+// ErrStillProjecting is the Err of a [Committed] outcome if a ferry has answered without waiting for
+// the view, because a deadline was near or the view is known to hang. You need not do anything: the
+// running projection or a sweeper finishes the view.
 var ErrStillProjecting = errors.New("projected: the projection is still running")
 
-// Outcome is what the caller gets for an input. With either status the input is durable.
+// Outcome is what a caller gets for an input whose batch was committed.
 //
-// If the status is Committed, tell the client that its request is accepted and that the view may
-// lag. Do not resubmit it: a sweeper, or the key's next batch, finishes the projection. A business
-// rejection by Step is a Result like any other.
+// Look at Result to see what the step has decided. Status says only whether the view is up to date, so
+// an input that the step has rejected has a status too.
+//
+// If the status is [Committed], tell your client that the write has succeeded, and that the view may
+// lag. There is no need to submit the input again, because a sweeper or the key's next batch finishes
+// the projection.
 type Outcome[E error, O any] struct {
 	_ struct{} // First, because at the end it would need memory.
 
 	// Status is Projected or Committed.
 	Status Status
-	// Result is what Step returned for the input.
+
+	// Result is what the step has returned for the input.
 	Result O
-	// Err says why the status is Committed. It is the error with which the projection returned this
-	// input as pending, or the last failure of the projection as a whole. It is nil for Projected.
-	// If several entries are pending with one error, its text has passed through [Redact], because it
-	// may quote any of them. errors.As still finds the driver's error.
+
+	// Err says why the status is Committed, and is nil for Projected. It is the error of this input's
+	// row, or else the last error of the whole projection.
+	//
+	// If several rows have failed with the same error, its text could quote another caller's row. That
+	// text has therefore passed through [Redact]. errors.As still finds the driver's error.
 	Err error
 }
 
-// Cause returns the typed failure that Err is or wraps. It returns false if there is none, because
-// the status is Projected or Err is a defect or the end of the context.
+// Cause returns the error of type E that o.Err is or wraps. It returns false if there is none: the
+// status is Projected, or Err has another type, as a panic or the end of the context may have.
 func (o Outcome[E, O]) Cause() (E, bool) {
 	return errors.AsType[E](o.Err)
 }

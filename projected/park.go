@@ -10,27 +10,53 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// ErrParked is wrapped by the error of the visit in which a sweeper parks a key or a skipped entry:
-// see [Park].
+// ErrParked tells [Sweeper].OnVisit that this visit has parked a record, or an entry of a log, so that
+// sweepers stop retrying it. See [Park].
 var ErrParked = failure.New("projected: the key is parked: fix the view, then unpark it")
 
-// Park says when a [Sweeper] stops retrying a projection that fails permanently: after at least
-// Tries failures, the first at least Age ago. The zero Park never parks.
+// Park says when a [Sweeper] gives up on a projection that can never succeed.
 //
-// Parked (dead-lettered) work stays pending, and the store keeps the reason. Fix the cause, then
-// call the store's Unpark. A record is also retried after its next commit, and its failure count
-// continues. A successful projection clears the failures.
+// Suppose that one account's name is too long for the index. Sweepers retry that record for ever.
+// Worse, the view's lag is the age of the oldest pending record, so the alert of [Health] never ends,
+// and hides any other trouble. With this setting, a sweeper parks the record once five visits have
+// failed and the first failure is an hour old:
 //
-// A record is parked as a whole; in a log, each skipped entry is parked: see [Tail]. A blocking
-// entry and a [StateView] are retried indefinitely.
+//	sweeper.Park = projected.Park{Tries: 5, Age: time.Hour}
+//
+// A parked record is like a message in a dead-letter queue. It stays pending, and the store keeps the
+// reason. But sweepers leave it alone, and the lag counts it apart, in [backends.Lag].Parked. Alert on
+// that number too. When you have fixed the cause, call the store's Unpark.
+//
+// A commit also ends the parking of its record, but keeps the count of failures, so the next failed
+// visit parks the record again. A successful projection resets the count.
+//
+// A pipeline on records needs [ProjectedWrite.Parking] for all this, and parks a record as a whole. A
+// pipeline on logs parks single entries, and only entries that the view has skipped: see [Tail]. An
+// entry that blocks its view is never parked, and neither is a [StateView].
+//
+// The zero Park never parks.
 type Park struct {
-	// Tries is how many visits must fail. Calls do not count.
+	// Tries is how many visits must have failed, in all processes together. Failures in the key's
+	// batches do not count, or a busy key would use up its tries in seconds. In a log, the failure for
+	// which an entry was skipped is its first try. Set a few, such as 5.
+	//
+	// Default 0: Age alone decides.
 	Tries int
-	// Age is how long ago the first of them must be.
+
+	// Age is how old the first of those failures must be. Set it to the time in which a fix should
+	// still take effect without an Unpark, such as an hour.
+	//
+	// Default 0: Tries alone decides.
 	Age time.Duration
-	// Counts reports whether a projection's failure counts towards parking. The default is
-	// [failure.IsPermanent], so that an outage parks nothing. Lost races and cancellation never
-	// count. If a visit leaves several entries of a record pending, all of their causes must count.
+
+	// Counts reports whether a failure counts towards parking. Set it if the view of a record returns
+	// errors that do not say whether they are permanent. It should be false for an outage, which would
+	// otherwise park every pending key.
+	//
+	// A conflict with another write never counts, and neither does the end of the context. If several
+	// rows of a record have failed, the visit counts only if all their errors do.
+	//
+	// Default [failure.IsPermanent].
 	Counts func(error) bool
 
 	_ struct{}
@@ -81,14 +107,18 @@ type parking[R any, K comparable, S any] struct {
 	lag func(env R, ctx context.Context) (backends.Lag, error)
 }
 
-// Parking returns w for a store that records permanent failures: see [backends.Parker]. The Park of
-// a [Sweeper] requires it, and calls then try a previously failed projection only once. refusal
-// returns a record's stored failures:
+// Parking returns a copy of w that can park records: see [Park]. A sweeper counts failures in the
+// record itself, so that all processes share the count, and it needs three functions for that. refusal
+// returns the failures that a record has stored, refuse stores them, and lag counts the parked records.
+// [backends.Parker] describes the last two, and the bundled stores have them:
 //
-//	write.Parking(backends.Record[Account].Refusal, Store.Refuse, Store.Lag)
+//	write = write.Parking(backends.Record[Account].Refusal, Store.Refuse, Store.Lag)
 //
-// A pipeline made by [OnLogs] needs none of this. Parking panics if a function is nil, and names
-// it.
+// Once a record has a stored failure, each of its batches tries the projection only once, so that
+// callers do not wait for hopeless retries.
+//
+// A pipeline made by [OnLogs] can park without this method. Parking panics if a function is nil, and
+// names it.
 func (w ProjectedWrite[R, E, K, I, ID, S, O]) Parking(
 	refusal func(record S) backends.Refusal,
 	refuse func(env R, ctx context.Context, key K, record S, next backends.Refusal) error,

@@ -8,10 +8,13 @@ import (
 	"github.com/goferry/goferry/internal/base/redact"
 )
 
-// Redact returns the text of a view's error on one line, without the driver messages that may quote
-// row values. It recognizes those of pgx, lib/pq, database/sql, MySQL and MongoDB writes, and keeps all
-// other text. The causes of stalls and of skipped or parked work are redacted before they are stored.
-// Use Redact for errors that you log, and for stored causes that may not have been redacted.
+// Redact returns the text of a view's error on one line, without the parts that may quote a row. A
+// database that refuses a row often repeats its values, such as an email address, and those should not
+// reach a log or another caller. Redact recognizes such messages of pgx, lib/pq, database/sql, MySQL
+// and MongoDB writes. It keeps all other text, including any values that your own code has put there.
+//
+// This package redacts a view's error before it stores or logs it. Use Redact for errors that you log
+// yourself, and for stored causes that may not have been redacted.
 func Redact(text string) string { return redact.Text(text) }
 
 // maxCauseBytes is how much of the text of a view's error is stored.

@@ -55,10 +55,12 @@ import (
 	"github.com/goferry/goferry/schedule"
 )
 
-// Run sweeps until ctx ends. Then it waits until the listing and the visits that are under way
-// return, and returns the error of ctx. It must not be called again before it has returned. It
-// panics if Concurrency or a duration is negative, and names the field, and if there is a Park and
-// the store does not support parking.
+// Run sweeps until ctx ends. It then waits for the running scan and visits to return, and returns the
+// error of ctx. So at shutdown, wait for Run before you close the store. Do not call Run again before
+// it has returned.
+//
+// Run panics if a number or a duration in s is negative, and names the field. It also panics if Park is
+// set and the pipeline cannot park: see [ProjectedWrite.Parking].
 func (s *Sweeper[K, ID]) Run(ctx context.Context) error {
 	s.mustBeValid()
 	r := s.newSweep(ctx)

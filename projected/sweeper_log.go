@@ -12,19 +12,21 @@ import (
 	"github.com/goferry/goferry/internal/base/sweeplog"
 )
 
-// LogTo sets OnVisit and OnRound to functions that write to log. They log what each visit left
-// pending and why, each key that it parked, listings that failed, and each visit or listing that is
-// stuck, once. Beyond 20 such visits in a minute, one line gives their number. Visits after which
-// nothing is pending, that lost a race to another write, or that reached their work limit
-// ([ErrBehind]), are logged at debug level.
+// LogTo sets OnVisit and OnRound to functions that write to log. Call it before Run. The levels are:
 //
-// A visit that fails is a warning. One that only leaves entries pending is logged at info level. If the
-// same entries stay pending for a minute, there is also the warning "the rows of a key keep failing".
-// It is repeated every ten minutes, and at most 20 keys are named in a minute.
+//   - Warning: a visit or a scan has failed or has become stuck, or a key was parked.
+//   - Info: a visit has left some rows pending. The line gives their number and up to three causes.
+//   - Debug: a visit has finished its key, has lost a race against a writer, or has delivered a part of
+//     a log's backlog ([ErrBehind]).
 //
-// Of the entries that are left, it logs the number and up to three distinct causes. Those and the
-// errors of visits pass through [Redact]. After a panic, "panic_at" has the files and lines that led to it.
-// Neither records nor inputs are logged. LogTo panics if log is nil.
+// If the same rows stay pending for a minute, there is also the warning "the rows of a key keep
+// failing". It is repeated every ten minutes, and names at most 20 keys in a minute.
+//
+// An outage does not flood the log. At most 20 visits a minute are logged as failed, stuck or
+// incomplete, and one more line gives the number of the others.
+//
+// Records and inputs are never logged, and the errors of visits pass through [Redact]. After a panic,
+// the attribute "panic_at" has the files and lines that led to it. LogTo panics if log is nil.
 func (s *Sweeper[K, ID]) LogTo(log *slog.Logger) {
 	if log == nil {
 		panic("projected: Sweeper.LogTo: log is nil")
