@@ -16,8 +16,8 @@
 //
 // Rebuild writes missing rows and replaces wrong objects. It neither truncates a view nor rewinds a
 // checkpoint, so the view stays readable. It never rewrites an existing row: delete a wrong row, and
-// Rebuild writes it again. To change the format of all rows, backfill a view with a new name and switch
-// readers to it, as examples/migration does.
+// Rebuild writes it again. To change the format of all rows in a view of logs, backfill a view with a new
+// name and switch readers to it. docs/logs.md#replacing-a-view has the steps.
 //
 // A store does not remember which entries an operator has discarded from a view. Verify reports them
 // as [Missing], and Rebuild delivers them again. To keep one out, have the find function of [Entries]
