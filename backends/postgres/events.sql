@@ -1,5 +1,5 @@
 -- goferry_events has a row for each stored event of every service. It is for reading, and its columns are stable.
--- Run this file in one transaction. If Config.Schema is set, replace "goferry." below. See docs/sql.md.
+-- Run this file in one transaction. If Config.Schema is set, replace "goferry." below. See docs/service/sql.md.
 --
 -- A reader needs rights on tables that also hold states and commands. If a role may see only events, give it a function instead:
 --

@@ -53,7 +53,7 @@ func (d database) shell(line string) error {
 	return nil
 }
 
-// installView runs a version of events.sql with the options in docs/sql.md.
+// installView runs a version of events.sql with the options in docs/service/sql.md.
 func (d database) installView(file string) error {
 	assert.Must(d.t, os.WriteFile(filepath.Join(d.dir, "events.sql"), assert.Value(os.ReadFile(file)), 0o600))
 

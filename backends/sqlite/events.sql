@@ -1,5 +1,5 @@
 -- goferry_events has a row for each stored event of every service. It is for reading, and its columns are stable.
--- It lasts as long as the connection, and does not change the file. See docs/sql.md.
+-- It lasts as long as the connection, and does not change the file. See docs/service/sql.md.
 -- A NUL in an event aborts no query, but ->> may end a text there.
 CREATE TEMP VIEW IF NOT EXISTS goferry_events AS
 SELECT

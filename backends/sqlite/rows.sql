@@ -1,6 +1,6 @@
 -- goferry_rows has the written rows of every outbox, and of every other kind that keeps rows. goferry_states has the
 -- state of each key of every outbox. Both are for reading, and their columns are stable.
--- They last as long as the connection, and do not change the file. See docs/sql.md.
+-- They last as long as the connection, and do not change the file. See docs/rows.md.
 CREATE TEMP VIEW IF NOT EXISTS goferry_rows AS
 SELECT
 	kind, key, id, seq,

@@ -8,7 +8,7 @@
 // Keep the kind, because its records have the balances. A Table finds duplicates only among its own lines, so the old
 // rows must be copied, and the old and the new program must never run together.
 //
-//  1. Install schema.sql and the view goferry_rows, which docs/sql.md describes. Adapt copy_rows.sql to your fields.
+//  1. Install schema.sql and the view goferry_rows, which docs/rows.md describes. Adapt copy_rows.sql to your fields.
 //  2. Stop every process that uses the kind, including sweepers. Wait until pg_stat_activity shows none of their sessions.
 //  3. Run copy_rows.sql as its comment says. If it fails, it has copied nothing, and the old program can start again.
 //  4. Start the new program, whose sweeper inserts the rows that were waiting. Never start the old one after this, because it

@@ -84,7 +84,7 @@ func (v StatesView) takesAnyBody(t *testing.T) {
 
 // comparesWithRows runs the query of the manual.
 func (v StatesView) comparesWithRows(t *testing.T) {
-	manual := string(assert.Value(os.ReadFile("../../docs/sql.md")))
+	manual := string(assert.Value(os.ReadFile("../../docs/rows.md")))
 	query := regexp.MustCompile("(?s)## States of an outbox.*?```sql\n(.*?);").FindStringSubmatch(manual)[1]
 
 	rows := []durable.StoredRow{{ID: "a", Body: []byte(`{"Cents":5000000000}`)}, {ID: "b", Body: []byte(`{"Cents":-4999999993}`)}}
