@@ -1,7 +1,6 @@
 package docs_test
 
 import (
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,7 +22,7 @@ func TestSnippets(t *testing.T) {
 		sources = append(sources, source, withoutComments(source))
 	}
 	for _, page := range pages(t) {
-		t.Run(filepath.Base(page), func(t *testing.T) {
+		t.Run(strings.TrimPrefix(page, "../"), func(t *testing.T) {
 			for _, block := range goBlock.FindAllStringSubmatch(read(t, page), -1) {
 				snippet := normalize(block[1])
 				if !slices.ContainsFunc(sources, func(source string) bool { return isExcerpt(snippet, source) }) {

@@ -1,5 +1,5 @@
 // Ferryctl is the operator tool for goferry stores. It reports view lag and its causes, retries or
-// discards failed entries, and copies stores. docs/ferryctl.md describes each command.
+// discards failed entries, and copies stores. docs/ferryctl.md leads to each command.
 //
 //	ferryctl -h
 //	ferryctl status accounts.db

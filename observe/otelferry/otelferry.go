@@ -13,7 +13,7 @@
 //
 // # Metrics
 //
-// See docs/metrics.md for every metric with its type, meaning and attributes.
+// See docs/metrics.md and docs/service/metrics.md for every metric with its type, meaning and attributes.
 //
 // # Spans
 //

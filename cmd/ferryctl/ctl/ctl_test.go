@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/goferry/goferry/cmd/ferryctl/ctl"
 	"github.com/goferry/goferry/cmd/ferryctl/internal/script"
 	"github.com/goferry/goferry/cmd/ferryctl/internal/stores"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 func TestMain(m *testing.M) {
@@ -82,13 +84,12 @@ func broken() {
 	}
 }
 
-// The commands in docs/ferryctl.md print what it shows, apart from ages and fences.
+// The commands in docs/ferryctl.md and docs/service/ferryctl.md print what the pages show, apart from ages and fences.
 func TestDocumentation(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/ferryctl.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := slices.Concat(
+		assert.Value(os.ReadFile("../../../docs/ferryctl.md")),
+		assert.Value(os.ReadFile("../../../docs/service/ferryctl.md")))
 	dir := t.TempDir()
 	shop, err := stores.Open(t.Context(), filepath.Join(dir, "shop.db"), true)
 	if err != nil {
