@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/goferry/goferry/internal/assert"
 )
 
 var (
@@ -70,6 +72,41 @@ func hasAnchor(page, anchor string) bool {
 	return strings.Contains(page, `<a id="`+anchor+`">`)
 }
 
+// Users cannot import an internal package, and its comments are written for contributors.
+func TestTheManualLinksIntoNoInternalFolder(t *testing.T) {
+	t.Parallel()
+
+	for _, page := range manual(t) {
+		for _, path := range internalLinks(read(t, page)) {
+			t.Errorf("%s links to %s: state the fact in the page, or move the example", page, path)
+		}
+	}
+}
+
+// internalLinks returns the paths of a page's links that lead into an internal folder.
+func internalLinks(page string) (paths []string) {
+	for _, match := range link.FindAllStringSubmatch(code.ReplaceAllString(page, ""), -1) {
+		if slices.Contains(strings.Split(match[1], "/"), "internal") {
+			paths = append(paths, match[1])
+		}
+	}
+	return paths
+}
+
+func TestInternalLinks(t *testing.T) {
+	t.Parallel()
+	tests := map[string][]string{
+		"[a](../sim/internal/apitest/a_test.go)": {"../sim/internal/apitest/a_test.go"},
+		"[a](internal/service/DESIGN.md#routes)": {"internal/service/DESIGN.md"},
+		"[a](../internal)":                       {"../internal"},
+		"[a](../ferry/a_internal_test.go)":       nil,
+		"[internal](lanes.md#internal)":          nil,
+	}
+	for page, want := range tests {
+		assert.EqualSlices(t, internalLinks(page), want)
+	}
+}
+
 func TestTheArchitectureListsEveryDesign(t *testing.T) {
 	t.Parallel()
 	architecture := read(t, "dev/architecture.md")
@@ -100,6 +137,21 @@ func TestCitedDesignsExist(t *testing.T) {
 			page, anchor := match[1], match[2]
 			text, exists := texts[filepath.Join("..", page)]
 			if !exists || (anchor != "" && !hasAnchor(text, anchor)) {
+				t.Errorf("%s cites %s, which does not exist", file, match[0])
+			}
+		}
+	}
+}
+
+// Comments, errors and tests cite a page by its path from the repository's root.
+func TestCitedPagesExist(t *testing.T) {
+	t.Parallel()
+	citation := regexp.MustCompile(`\bdocs/([\w/-]+\.md)`)
+
+	for _, file := range files(t, ".go", ".sql", ".yml", ".yaml") {
+		for _, match := range citation.FindAllStringSubmatch(read(t, file), -1) {
+			_, err := os.Stat(match[1])
+			if err != nil {
 				t.Errorf("%s cites %s, which does not exist", file, match[0])
 			}
 		}
