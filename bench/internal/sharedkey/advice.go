@@ -21,7 +21,7 @@ type settings struct {
 // batch that meets no other writer, without the view of a ProjectedWrite. view is the time of that whole projection, or
 // zero for other pipelines.
 //
-// Before you set pools, read its limits in docs/tuning.md#settings-by-the-duration-of-an-attempt. The steadier the
+// Before you set pools, read its limits in docs/tuning.md#pools-in-several-processes. The steadier the
 // latency is, the smaller a distance suffices to starve a process. Before a rolling deployment sets pools, give all
 // callers its deadline.
 func advise(attempt, view time.Duration, processes int, perSecond float64, pools bool) (s settings) {
