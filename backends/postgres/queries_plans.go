@@ -19,7 +19,7 @@ var (
 	unpin = statement{sql: "SELECT " + restorePlanner}
 )
 
-// applying returns a statement that evaluates a select list of settings. It has no result, which saves both sides some work.
+// applying returns a statement that evaluates a select list of settings. It returns no row, which saves both sides some work.
 func applying(settings string) statement {
 	return statement{sql: "SELECT WHERE num_nulls(" + settings + ") > 0"}
 }

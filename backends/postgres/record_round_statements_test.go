@@ -87,3 +87,17 @@ func TestAWaitingRoundSetsItsLimitBeforeItWaits(t *testing.T) {
 	_, _, err := lockInRound(t, db, "awaitLocks", "taken")
 	assert.Equal(t, pgerr.IsLockTimeout(err), true)
 }
+
+// A shared lock on a key that another round has just released would keep a third process from that key.
+func TestARoundTakesNoSharedLock(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, nil)
+	assert.Must(t, writeInRound(t.Context(), joinRound(t, db, "k", true, "a"), "k", "a"))
+
+	place := joinRound(t, db, "k", true, "b")
+	defer place.Leave()
+
+	const sharedLocks = `SELECT FROM pg_locks WHERE locktype = 'advisory' AND mode = 'ShareLock'
+		AND classid::bigint << 32 | objid::bigint = hashtextextended('SCHEMAtest/k', 0)`
+	assert.Equal(t, assert.Value(admin.Exec(t.Context(), db.In(sharedLocks))).RowsAffected(), 0)
+}

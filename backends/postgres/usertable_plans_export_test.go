@@ -7,7 +7,7 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
-	"github.com/goferry/goferry/internal/store/bundled"
+	"github.com/goferry/goferry/internal/assert"
 )
 
 // TableTexts returns the statements with which an engine of OpenTable looks up and inserts rows, by their names.
@@ -15,7 +15,8 @@ func TableTexts[Row any](e durable.Engine) map[string]string {
 	table := e.(*tableEngine[Row]).live.current.Load()
 	sql := table.sql
 	texts := map[string]string{
-		"read": sql.readWithRows, "settle": sql.settle, "settleOne": sql.settleOne, "put": sql.put,
+		"read": sql.readWithRows, "readInRound": sql.readInRound,
+		"settle": sql.settle, "settleOne": sql.settleOne, "put": sql.put,
 		"create": sql.through.create,
 
 		"manyKeys": sql.through.manyKeys.read, "manyKeysUnread": sql.through.manyKeys.unread,
@@ -40,25 +41,37 @@ func SettleInTableBatch[Row any](ctx context.Context, e durable.Engine, key stri
 	})
 }
 
-// UpdateInTableBatch commits rows to key, in the same statement as an operation that finds no record.
-func UpdateInTableBatch[Row any](ctx context.Context, e durable.Engine, key string, unread bool, ids ...string) error {
+// TableWrite is one commit for [CommitToTableTogether]. It inserts Row under each of IDs.
+type TableWrite[Row any] struct {
+	Key    string
+	Record durable.StoredRecord // Its body is written again, with its fence.
+	Unread bool
+	IDs    []string
+	Row    Row
+}
+
+// CommitToTableTogether makes writes in one batch. It returns the new fence and the error of each.
+func CommitToTableTogether[Row any](ctx context.Context, e durable.Engine, writes ...TableWrite[Row]) ([]backends.Fence, []error) {
 	typed := e.(*tableEngine[Row])
-	record, err := typed.Read(ctx, key)
-	if err != nil {
-		return err
-	}
+	table := typed.live.current.Load()
 
-	rows := make([]bundled.TypedRow[Row], len(ids))
-	for i, id := range ids {
-		rows[i].ID = id
-	}
+	ops := make([]*throughOp, len(writes))
+	for i, w := range writes {
+		body := assert.Value(typed.encode(table, &w.Row))
+		record := assert.Value(tagged(w.Record.Body))
 
-	inBatch := func(table *userTable, op *throughOp) (backends.Fence, error) {
-		errs := table.writeThrough(ctx, briefLockTimeout, []*throughOp{op, {fence: 1, body: op.body}})
-		return op.newFence, errs[0]
+		ops[i] = &throughOp{storeKey: storeKey{typed.records.kind, w.Key}, fence: int64(w.Record.Fence), body: record, unread: w.Unread}
+		for _, id := range w.IDs {
+			ops[i].rows = append(ops[i].rows, durable.StoredRow{ID: id, Body: body})
+		}
 	}
-	_, err = typed.commitTyped(ctx, key, record.Fence, record.Body, rows, bundled.Checks{Unread: unread}, inBatch)
-	return err
+	errs := table.writeThrough(ctx, sessionLockTimeout, ops)
+
+	fences := make([]backends.Fence, len(ops))
+	for i, op := range ops {
+		fences[i] = op.newFence
+	}
+	return fences, errs
 }
 
 // CreateAndUpdateInRound sends both writes of a round, without rows. The update finds no record.

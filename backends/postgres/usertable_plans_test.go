@@ -3,6 +3,7 @@ package postgres_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -156,13 +157,29 @@ func (p plannedTable) use(last int) {
 	assert.Value(withRefs.Provide(storesOf[plannedRow](p.engine).on(withoutRound)).Call(ctx, hot, []string{added, fresh()}))
 
 	for _, unread := range []bool{false, true} {
-		assert.Must(p.t, postgres.UpdateInTableBatch[plannedRow](ctx, p.engine, hot, unread, fresh(), fresh()))
+		p.updateBesideAnotherKey(postgres.TableWrite[plannedRow]{Key: hot, Unread: unread, IDs: []string{fresh(), fresh()}})
 	}
 
 	body := []byte("{}")
 	fence := assert.Value(p.engine.Read(ctx, hot)).Fence
 	assert.Must(p.t, postgres.SettleInTableBatch[plannedRow](ctx, p.engine, hot, fence, durable.StoredRow{ID: fresh(), Body: body}))
 	assert.Must(p.t, p.engine.Put(ctx, hot, []durable.StoredRow{{ID: fresh(), Body: body}, {ID: hot, Body: body}}))
+}
+
+// updateBesideAnotherKey makes write in the same statement as one that finds no record.
+func (p plannedTable) updateBesideAnotherKey(write postgres.TableWrite[plannedRow]) {
+	write.Record = assert.Value(p.engine.Read(p.t.Context(), write.Key))
+	_, errs := postgres.CommitToTableTogether(p.t.Context(), p.engine, write, postgres.TableWrite[plannedRow]{Record: write.Record})
+	assert.Must(p.t, errs[0])
+}
+
+// nodes returns the types of all nodes of the plan.
+func (p plan) nodes() []string {
+	types := []string{p.Node}
+	for _, child := range p.Plans {
+		types = append(types, child.nodes()...)
+	}
+	return types
 }
 
 // scansOf returns the scans that have run on the tables whose names have a prefix.
@@ -246,6 +263,26 @@ func TestTablePlans(t *testing.T) {
 				setup("VACUUM ANALYZE planned")
 				late.check("with current statistics", 40_000)
 			})
+		}
+	}
+}
+
+// Each of these nodes costs the server time for every statement, and more for every row.
+func TestTableCommitsHaveNoNodeThatCopiesRows(t *testing.T) {
+	t.Parallel()
+	database, setup := explainedDatabase(t)
+	setup(tableShapes[0].create(nil)...)
+	table := openPlanned(t, server.ConnString(database), tableShapes[0])
+	table.use(0)
+
+	texts := postgres.TableTexts[plannedRow](table.engine)
+	for _, name := range []string{"readInRound", "manyKeys", "manyKeysUnread", "oneKey", "oneKeyUnread", "oneRow", "oneRowUnread"} {
+		nodes := table.plans[texts[name]][0].nodes()
+
+		for _, copying := range []string{"Sort", "Hash", "Function Scan", "Materialize"} {
+			if slices.Contains(nodes, copying) {
+				t.Errorf("%s has a %s: %v", name, copying, nodes)
+			}
 		}
 	}
 }

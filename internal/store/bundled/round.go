@@ -31,7 +31,7 @@ type RoundEngine[Row any] interface {
 type Place[Row any] interface {
 	RowCommitter[Row]
 
-	// Read returns what the round has read, as [RowReader] does.
+	// Read returns what the round has read, as [RowReader] does. The record's Contended means nothing.
 	Read() (durable.StoredRecord, []Row)
 	// Leave lets the round go on without a write. It may be called repeatedly, and after CommitWithRows.
 	Leave()
