@@ -20,8 +20,8 @@ import (
 // A search of the queues could replace the chain, but each failed batch would then visit the blocked inputs of all keys.
 
 // ErrSkipped means that [Ferry.SubmitInOrder] has not written an input, because an earlier input of its
-// key had failed. Submit it again, after that earlier input. It is not permanent, and is the same value
-// as goferry.ErrSkipped.
+// key had failed. Submit the earlier input again, and then the skipped input. The error is not
+// permanent, and is the same value as goferry.ErrSkipped.
 var ErrSkipped = errors.New("goferry: skipped after an earlier request of the key failed")
 
 var errNoOrder = failure.New("ferry: SubmitInOrder needs a ferry that keeps each key's order, which Keyless, Lookup and WithRank do not")
@@ -30,27 +30,28 @@ var errNoOrder = failure.New("ferry: SubmitInOrder needs a ferry that keeps each
 // a file.
 //
 // Suppose that lines 1 to 3 are for one account, and the batch with line 2 fails. Line 3 is then not
-// sent, and fails with [ErrSkipped], unless it has an error of its own, such as that of ctx. Any error
-// stops a key's later inputs in this way. Other keys go on, and so do other callers of the same key.
+// sent, and fails with [ErrSkipped], unless it has already failed for another reason. Any error stops a
+// key's later inputs in this way. Other keys go on, and so do other callers of the same key.
 //
 // If your store recognizes inputs that it already has, you can then resubmit all lines, or only the
-// failed lines in their order. You may leave out a line that you give up on. Finish those lines before
+// failed lines in their order. You may leave out a line that you give up on. Finish resubmitting before
 // you submit newer inputs of the same keys. docs/lanes.md#importing-in-order has a whole importer.
 //
-// A rejection by a pipeline's step is an output, and stops nothing. That matters when you resubmit: a
-// withdrawal that was rejected on line 2 could be accepted the second time, after the deposit on line
-// 3. An outbox prevents that by repeating its latest rejections to SubmitInOrder, provided that any
-// wrapper around its Call passes on the context. In a plain fold or a log, let the step store its
-// rejections.
+// A pipeline may reject an input, such as a withdrawal from an empty account. A rejection is an output
+// and not an error, so the later inputs go on. Suppose that the withdrawal on line 2 is rejected, and
+// the deposit on line 3 is stored. If you resubmit all lines, the withdrawal could be accepted after
+// all. To prevent that, let your pipeline store its rejections. Package outbox stores the latest
+// rejections of SubmitInOrder for you. If you wrap an outbox's batch function, pass the context on,
+// because the outbox recognizes SubmitInOrder by it.
 //
-// If the batch function returns [InputErrors], it has already decided every input of its batch, so the
-// ferry can skip only the inputs of later batches. To keep the order, the batch function must itself
-// fail all inputs after the first that fails.
+// The ferry can skip only the inputs of later batches. If lines 2 and 3 share a batch, and your batch
+// function fails line 2 with [InputErrors], the batch function must itself fail line 3 too.
 //
-// A ferry that is [Keyless], is a [Lookup] or has ranks does not keep the order of submission, so there
-// SubmitInOrder sends nothing, and fails every input with a permanent error. If the key function
-// panics, its input could belong to any key, so all later inputs are skipped. A skipped input counts as
-// sent if it was in a batch that was split.
+// A ferry from [Keyless] or [Lookup], or with [Ferry.WithRank], does not keep the order of submission.
+// On these ferries SubmitInOrder sends nothing, and fails every input with a permanent error.
+//
+// If the key function panics for an input, all later inputs are skipped, because the failed input could
+// belong to any key.
 func (f *Ferry[K, I, O]) SubmitInOrder(ctx context.Context, inputs []I) ([]O, []error) {
 	return f.core.submitInOrder(ctx, inputs)
 }

@@ -11,9 +11,9 @@ import (
 // Observer has hooks for logs, metrics and traces. Any hook may be nil. [LogObserver], [LogSlow] and
 // [HotKeys] provide observers, and [Observers] joins several.
 //
-// Hooks run concurrently, and without the ferry's lock. Keep them quick, because the batch or the
-// caller that they report on waits for them. A panic in a hook does not change what callers get: it is
-// recovered, and logged if a LogObserver is joined to the observer.
+// Hooks run concurrently, and without the ferry's lock. Keep them quick, because a slow hook delays the
+// batch or the caller. A panic in a hook does not change what callers get: it is recovered, and logged
+// if a LogObserver is joined to the observer.
 type Observer struct {
 	// BatchStarted runs before each batch, and returns the context that the batch function gets. Return
 	// ctx, or a context derived from it, for example with the span of a trace. [Callers] returns the
@@ -24,9 +24,9 @@ type Observer struct {
 	// before the callers get their answers. ctx is the context that BatchStarted returned. err is the
 	// batch's error, which is an [InputErrors] if only some inputs have failed.
 	//
-	// Compare err with errors.Is. If the whole batch has failed after its context had ended, and the
-	// failure is not permanent, err also matches the context's error, even if the store's own error
-	// does not.
+	// To recognize a timeout, use errors.Is(err, context.DeadlineExceeded). If the whole batch fails
+	// after its context has ended, err matches the context's error, even if the store's own error does
+	// not. A permanent error is the exception, and is passed on unchanged.
 	BatchEnded func(ctx context.Context, b Batch, err error)
 
 	// Overdue runs if Config.BatchTimeout or Close has ended a batch's context, and the batch function
@@ -34,9 +34,9 @@ type Observer struct {
 	// blocked until the batch function returns, and the batch keeps its slot unless it has stalled.
 	Overdue func(b Batch)
 
-	// ProjectionFailed runs if an update of a view fails or panics after its callers have stopped
-	// waiting for it (see Config.StallAfter), so that no caller gets the error. The view stays pending
-	// until a sweeper or a later batch updates it.
+	// ProjectionFailed runs if an update of a view fails or panics after its callers have stopped waiting
+	// for it (see Config.StallAfter), so that no caller gets the error. The view stays out of date until
+	// a sweeper or a later batch updates it.
 	ProjectionFailed func(key any, err error)
 
 	// Overloaded runs for each input that the queue has refused. bound is the limit that was reached.
