@@ -27,8 +27,8 @@ func (o *Outbox[S, I, Row]) Live() error {
 // another process, or of the next start. If an input fails meanwhile, the error goes to its Submit, and not to Close.
 //
 // If ctx ends first, Close cancels the remaining batches, and returns the error of ctx. What was committed is safe.
-// The batches and then the sweeper each get Lanes.CancelGrace to return, a second by default. Only a function that
-// ignores its context can outlive Close.
+// Close waits up to Lanes.CancelGrace, a second by default, for the cancelled batches to return, and then as long
+// again for the sweeper. Only a function that ignores its context can outlive Close.
 //
 // Close may be called again. It does not close the store, so State, Lookup and Await keep working.
 func (o *Outbox[S, I, Row]) Close(ctx context.Context) error {

@@ -226,7 +226,7 @@ func rateOfAPool(t *testing.T, config outbox.Config, lanes ferry.Config, measure
 	return int(float64(after-before) / measured.Seconds())
 }
 
-func TestTheRatesInTheCommentOfMaxRequest(t *testing.T) {
+func TestTheRatesThatDependOnMaxRequest(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		config outbox.Config

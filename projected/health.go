@@ -61,8 +61,8 @@ func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duratio
 //   - The sweeper scans for the keys of a [LogView] that its pipeline does not project.
 //
 // A visit that fails is not among the reasons, so use the function [Health] to notice a view that is
-// down. This method fails during an outage of the store, which a restart would not fix. So use it for
-// alerts, and [Sweeper.Live] for a liveness probe. It may be called at any time.
+// down. This method fails during an outage of the store, which a restart would not fix. So use this
+// method for alerts, and [Sweeper.Live] for a liveness probe. Both may be called at any time.
 func (s *Sweeper[K, ID]) Health() error {
 	r := s.current.Load()
 	if r == nil {

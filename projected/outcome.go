@@ -43,8 +43,8 @@ var ErrStillProjecting = errors.New("projected: the projection is still running"
 // an input that the step has rejected has a status too.
 //
 // If the status is [Committed], tell your client that the write has succeeded, and that the view may
-// lag. There is no need to submit the input again, because a sweeper or the key's next batch finishes
-// the projection.
+// lag. You need not submit the input again, because a sweeper or the key's next batch finishes the
+// projection.
 type Outcome[E error, O any] struct {
 	_ struct{} // First, because at the end it would need memory.
 
@@ -57,8 +57,8 @@ type Outcome[E error, O any] struct {
 	// Err says why the status is Committed, and is nil for Projected. It is the error of this input's
 	// row, or else the last error of the whole projection.
 	//
-	// If several rows have failed with the same error, its text could quote another caller's row. That
-	// text has therefore passed through [Redact]. errors.As still finds the driver's error.
+	// If several rows have failed with the same error, that error could quote another caller's row. Its
+	// text has then passed through [Redact]. errors.As still finds the driver's error.
 	Err error
 }
 

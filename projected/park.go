@@ -24,37 +24,39 @@ var ErrParked = failure.New("projected: the key is parked: fix the view, then un
 //	sweeper.Park = projected.Park{Tries: 5, Age: time.Hour}
 //
 // A parked record is like a message in a dead-letter queue. It stays pending, and the store keeps the
-// reason. But sweepers leave it alone, and the lag counts it apart, in [backends.Lag].Parked. Alert on
-// that number too. When you have fixed the cause, call the store's Unpark.
+// reason. But sweepers leave the record alone, and it does not count towards the view's lag.
+// [backends.Lag].Parked has the number of parked records. Alert on that number too. When you have fixed
+// the cause, call the store's Unpark.
 //
-// A commit also ends the parking of its record, but keeps the count of failures, so the next failed
-// visit parks the record again. A successful projection resets the count.
+// A new commit to a parked record unparks it too. The record keeps its count of failures, so the next
+// failed visit parks it again. A successful projection resets the count.
 //
 // A pipeline on records needs [ProjectedWrite.Parking] for all this, and parks a record as a whole. A
 // pipeline on logs parks single entries, and only entries that the view has skipped: see [Tail]. An
-// entry that blocks its view is never parked, and neither is a [StateView].
+// entry that blocks the later entries of its key is never parked, and a [StateView] parks nothing.
 //
 // The zero Park never parks.
 type Park struct {
 	// Tries is how many visits must have failed, in all processes together. Failures in the key's
-	// batches do not count, or a busy key would use up its tries in seconds. In a log, the failure for
-	// which an entry was skipped is its first try. Set a few, such as 5.
+	// batches do not count, or a busy key would use up its tries in seconds. In a log, the failure that
+	// made the view skip an entry counts as that entry's first try. Set a small number, such as 5.
 	//
 	// Default 0: Age alone decides.
 	Tries int
 
-	// Age is how old the first of those failures must be. Set it to the time in which a fix should
-	// still take effect without an Unpark, such as an hour.
+	// Age is how long ago the first failure must have happened. Set it to the time that you need to fix
+	// a view, such as an hour. A fix within that time takes effect without a call of the store's
+	// Unpark.
 	//
 	// Default 0: Tries alone decides.
 	Age time.Duration
 
 	// Counts reports whether a failure counts towards parking. Set it if the view of a record returns
-	// errors that do not say whether they are permanent. It should be false for an outage, which would
-	// otherwise park every pending key.
+	// errors that do not say whether they are permanent. Counts should return false for the errors of
+	// an outage, or an outage would park every pending key.
 	//
 	// A conflict with another write never counts, and neither does the end of the context. If several
-	// rows of a record have failed, the visit counts only if all their errors do.
+	// rows of a record have failed, the visit counts only if each of their errors counts.
 	//
 	// Default [failure.IsPermanent].
 	Counts func(error) bool
@@ -108,9 +110,13 @@ type parking[R any, K comparable, S any] struct {
 }
 
 // Parking returns a copy of w that can park records: see [Park]. A sweeper counts failures in the
-// record itself, so that all processes share the count, and it needs three functions for that. refusal
-// returns the failures that a record has stored, refuse stores them, and lag counts the parked records.
-// [backends.Parker] describes the last two, and the bundled stores have them:
+// record itself, so that all processes share the count. Parking takes three functions for that:
+//
+//   - refusal returns the failures that are stored in a record.
+//   - refuse stores the failures in the record.
+//   - lag asks the store how many records are parked.
+//
+// [backends.Parker] describes refuse and lag. The bundled stores have both as methods:
 //
 //	write = write.Parking(backends.Record[Account].Refusal, Store.Refuse, Store.Lag)
 //

@@ -20,7 +20,7 @@ import (
 //     a log's backlog ([ErrBehind]).
 //
 // If the same rows stay pending for a minute, there is also the warning "the rows of a key keep
-// failing". It is repeated every ten minutes, and names at most 20 keys in a minute.
+// failing". That warning is repeated every ten minutes, and is given for at most 20 keys in a minute.
 //
 // An outage does not flood the log. At most 20 visits a minute are logged as failed, stuck or
 // incomplete, and one more line gives the number of the others.
