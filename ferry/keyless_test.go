@@ -199,8 +199,8 @@ func TestOtherFormsRejectMisuse(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var r recorder[int]
 		f := openKeyless(t, ferry.Config{}, r.call)
-		assert.Panics(t, "Keyless: call is nil", func() { ferry.Keyless[int, int](ferry.Config{}, nil) })
-		assert.Panics(t, "Lookup: call is nil", func() { ferry.Lookup[int, int](ferry.Config{}, nil) })
+		assert.Panics(t, "Keyless: the batch function is nil", func() { ferry.Keyless[int, int](ferry.Config{}, nil) })
+		assert.Panics(t, "Lookup: the batch function is nil", func() { ferry.Lookup[int, int](ferry.Config{}, nil) })
 		assert.Panics(t, "Config.Linger", func() { ferry.Keyless(ferry.Config{Linger: -1, Values: ferry.NoValues}, r.call) })
 		assert.Panics(t, "rank is nil", func() { f.WithRank(nil) })
 		assert.Panics(t, "weigh is nil", func() { f.WithWeight(nil) })
