@@ -28,6 +28,7 @@ var (
 // Refusing compares outboxes with a loop on a store that answers 429. Its program must call [ServeIfChild] first.
 var Refusing = suite.Section{
 	Name:    "quota-refusing",
+	Page:    report.Readme,
 	Suites:  refusingSuites([]string{"outbox", "outbox" + withLimiter, "outbox" + withRetry, "Atomic", "Atomic" + withRetry, "loop"}, inFixedWindows, rowByRow),
 	Rounds:  5,
 	Summary: summarizeRefusing,

@@ -31,9 +31,13 @@ func Publish(path, name, text string) error {
 }
 
 // nameMachine replaces the description of this [Machine] in text with its name, if page has given it one in a sentence
-// such as "Machine A has 2 cores (...)". A page then states its hardware only once.
+// such as "Machine A has 2 cores (...)" or "The machine has 2 cores (...)". A page then states its hardware only once.
 func nameMachine(text, page string) string {
 	description := Machine()
+	if strings.Contains(page, "The machine has "+description) {
+		return strings.ReplaceAll(text, description, "that machine")
+	}
+
 	match := regexp.MustCompile(`Machine (\w+) has ` + regexp.QuoteMeta(description)).FindStringSubmatch(page)
 	if match == nil {
 		return text

@@ -53,6 +53,7 @@ func TestPublishNamesOnlyAMachineThatThePageDescribes(t *testing.T) {
 	tests := []struct{ introduction, want string }{
 		{other, report.Machine()},
 		{other + "Machine B has " + report.Machine() + ".", "machine B"},
+		{"The machine has " + report.Machine() + ".", "that machine"},
 	}
 
 	for _, test := range tests {

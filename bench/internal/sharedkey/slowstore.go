@@ -20,6 +20,7 @@ const (
 // SlowStore measures one process with and without GatherBelow. Its program must call [ServeIfChild] first.
 var SlowStore = suite.Section{
 	Name:    "slow-store",
+	Page:    report.Readme,
 	Suites:  []suite.Suite{slowLoads.suite("A slow store")},
 	Rounds:  5,
 	Summary: summarizeSlowStore,
