@@ -41,8 +41,9 @@ var errNoOrder = failure.New("ferry: SubmitInOrder needs a ferry that keeps each
 // and not an error, so the later inputs go on. Suppose that the withdrawal on line 2 is rejected, and
 // the deposit on line 3 is stored. If you resubmit all lines, the withdrawal could be accepted after
 // all. To prevent that, let your pipeline store its rejections. Package outbox stores the latest
-// rejections of SubmitInOrder for you. If you wrap an outbox's batch function, pass the context on,
-// because the outbox recognizes SubmitInOrder by it.
+// rejections of SubmitInOrder for you. The ferry notes in the batch's context which inputs came from
+// SubmitInOrder, and the outbox reads that note. If you wrap an outbox's batch function, your wrapper
+// must therefore pass the batch's context on.
 //
 // The ferry can skip only the inputs of later batches. If lines 2 and 3 share a batch, and your batch
 // function fails line 2 with [InputErrors], the batch function must itself fail line 3 too.

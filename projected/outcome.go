@@ -7,13 +7,17 @@ type Status int
 
 const (
 	// Unknown means that the store does not have the input, has forgotten its ID, or could not be read.
-	// [Provided.Await] can return it, but no [Outcome] has it.
+	// [Provided.Await] can return it, but no [Outcome] has it. It is not the "unknown outcome" of an
+	// error from a ferry or a fold, which means that a write may have succeeded.
 	Unknown Status = iota
 
 	// Projected means that the input is stored, and that the view includes it.
 	Projected
 
 	// Committed means that the input is stored, and that the view may still lack it.
+	//
+	// Neither Projected nor Committed means that the step has accepted the input. In an [Outcome], a
+	// rejected input has one of these statuses too, so look at Result first.
 	Committed
 )
 
@@ -39,12 +43,13 @@ var ErrStillProjecting = errors.New("projected: the projection is still running"
 
 // Outcome is what a caller gets for an input whose batch was committed.
 //
-// Look at Result to see what the step has decided. Status says only whether the view is up to date, so
-// an input that the step has rejected has a status too.
+// Look at Result to see what the step has decided. Status says only whether the view is up to date. A
+// withdrawal that the step has rejected is not stored, but its status is still [Projected] or
+// [Committed].
 //
-// If the status is [Committed], tell your client that the write has succeeded, and that the view may
-// lag. You need not submit the input again, because a sweeper or the key's next batch finishes the
-// projection.
+// If the step has accepted the input and the status is Committed, tell your client that the write has
+// succeeded, and that the view may lag. You need not submit the input again, because a sweeper or the
+// key's next batch finishes the projection.
 type Outcome[E error, O any] struct {
 	_ struct{} // First, because at the end it would need memory.
 
