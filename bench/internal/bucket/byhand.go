@@ -13,7 +13,7 @@ import (
 // groupCommit commits the waiting inputs of a key together. Each batch is a new object with the key's next number, so
 // creating that object is the commit. A failed batch takes in the inputs that have arrived since.
 type groupCommit struct {
-	objects objects
+	objects Objects
 
 	// readsFirst makes each batch look for those of other processes. Without that, the last writer of a key starves them.
 	readsFirst bool
@@ -53,7 +53,7 @@ type batch struct {
 
 func batchName(key string, number int) string { return fmt.Sprintf("batches/%s/%012d", key, number) }
 
-func startGroupCommit(o objects, sharesKeys bool) process {
+func startGroupCommit(o Objects, sharesKeys bool) process {
 	g := &groupCommit{objects: o, readsFirst: sharesKeys, lanes: map[string]*lane{}}
 	return process{g.submit, g.close}
 }
@@ -146,7 +146,7 @@ func (g *groupCommit) commit(l *lane, calls []call) error {
 		}
 	}
 
-	_, err := g.objects.put(ctx, batchName(l.key, l.batches), "", next)
+	_, err := g.objects.Put(ctx, batchName(l.key, l.batches), "", next)
 	l.current = err == nil
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ func (g *groupCommit) commit(l *lane, calls []call) error {
 func (g *groupCommit) catchUp(ctx context.Context, l *lane) error {
 	for {
 		var next batch
-		etag, err := g.objects.get(ctx, batchName(l.key, l.batches), &next)
+		etag, err := g.objects.Get(ctx, batchName(l.key, l.batches), &next)
 		if err != nil || etag == "" {
 			return err
 		}

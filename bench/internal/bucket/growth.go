@@ -79,9 +79,9 @@ func (r round) batchWriter(bucket *remote) (func(number int, b batch) error, err
 	ctx := context.Background()
 
 	if r.Contender == byHand {
-		store := objects{bucket.client()}
+		store := Objects{bucket.client()}
 		return func(number int, b batch) error {
-			_, err := store.put(ctx, batchName(oldKey, number), "", b)
+			_, err := store.Put(ctx, batchName(oldKey, number), "", b)
 			return err
 		}, nil
 	}

@@ -91,9 +91,9 @@ func (r round) withProcesses(bucket *remote, count int, use func([]process) erro
 func (r round) start(bucket *remote, sharesKeys bool) (process, error) {
 	switch r.Contender {
 	case byHand:
-		return startGroupCommit(objects{bucket.client()}, sharesKeys), nil
+		return startGroupCommit(Objects{bucket.client()}, sharesKeys), nil
 	case objectPerRow:
-		return startOutbox(rowTable{objects: objects{bucket.client()}, scanner: objects{newClient(bucket.Do)}})
+		return startOutbox(rowTable{objects: Objects{bucket.client()}, scanner: Objects{NewClient(bucket.Do)}})
 	}
 
 	engine, err := openEngine(bucket)
@@ -105,7 +105,7 @@ func (r round) start(bucket *remote, sharesKeys bool) (process, error) {
 
 // openEngine returns the ledger in the bundled store, as a new process has it.
 func openEngine(bucket *remote) (durable.Engine, error) {
-	db, err := s3.Open(context.Background(), bucket.client(), bucketName, s3.Config{})
+	db, err := s3.Open(context.Background(), bucket.client(), Name, s3.Config{})
 	if err != nil {
 		return nil, err
 	}

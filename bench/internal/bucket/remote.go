@@ -17,7 +17,8 @@ import (
 	"github.com/goferry/goferry/internal/testenv/fakebucket"
 )
 
-const bucketName = "ledger"
+// Name is the name of the bucket in every request.
+const Name = "ledger"
 
 // remote is the bucket of a round.
 type remote struct {
@@ -31,7 +32,7 @@ func newRemote(seed uint64) *remote { return &remote{Bucket: fakebucket.New(fake
 
 // client returns a client whose GETs and PUTs count as those of inputs.
 func (r *remote) client() *sdk.Client {
-	return newClient(func(request *http.Request) (*http.Response, error) {
+	return NewClient(func(request *http.Request) (*http.Response, error) {
 		switch {
 		case request.Method == http.MethodPut:
 			r.puts.Add(1)
@@ -48,8 +49,8 @@ func (r *remote) resetCounts() {
 	r.puts.Store(0)
 }
 
-// newClient signs no request, which saves CPU and changes no figure.
-func newClient(transport fakebucket.Func) *sdk.Client {
+// NewClient returns a client of a fake bucket. It signs no request, which saves CPU and changes no figure.
+func NewClient(transport fakebucket.Func) *sdk.Client {
 	return sdk.New(sdk.Options{
 		Region:       "us-east-1",
 		BaseEndpoint: aws.String(fakebucket.Endpoint),
@@ -59,14 +60,14 @@ func newClient(transport fakebucket.Func) *sdk.Client {
 	})
 }
 
-// objects reads and writes values as JSON, for the two baselines. It sends each request once.
-type objects struct{ client *sdk.Client }
+// Objects reads and writes values as JSON, for baselines. It sends each request once.
+type Objects struct{ Client *sdk.Client }
 
 func withoutRetries(options *sdk.Options) { options.Retryer = aws.NopRetryer{} }
 
-// get decodes an object into value, and returns its ETag. That is "" if there is no such object.
-func (o objects) get(ctx context.Context, name string, value any) (string, error) {
-	reply, err := o.client.GetObject(ctx, &sdk.GetObjectInput{Bucket: aws.String(bucketName), Key: &name}, withoutRetries)
+// Get decodes an object into value, and returns its ETag. That is "" if there is no such object.
+func (o Objects) Get(ctx context.Context, name string, value any) (string, error) {
+	reply, err := o.Client.GetObject(ctx, &sdk.GetObjectInput{Bucket: aws.String(Name), Key: &name}, withoutRetries)
 	if codeOf(err) == "NoSuchKey" {
 		return "", nil
 	}
@@ -82,21 +83,21 @@ func (o objects) get(ctx context.Context, name string, value any) (string, error
 	return aws.ToString(reply.ETag), json.Unmarshal(body, value)
 }
 
-// put writes value if the object has this ETag, or, if etag is "", if there is no such object. It returns the new ETag.
-func (o objects) put(ctx context.Context, name, etag string, value any) (string, error) {
+// Put writes value if the object has this ETag, or, if etag is "", if there is no such object. It returns the new ETag.
+func (o Objects) Put(ctx context.Context, name, etag string, value any) (string, error) {
 	body, err := json.Marshal(value)
 	if err != nil {
 		return "", err
 	}
 
-	request := &sdk.PutObjectInput{Bucket: aws.String(bucketName), Key: &name, Body: bytes.NewReader(body)}
+	request := &sdk.PutObjectInput{Bucket: aws.String(Name), Key: &name, Body: bytes.NewReader(body)}
 	if etag == "" {
 		request.IfNoneMatch = aws.String("*")
 	} else {
 		request.IfMatch = &etag
 	}
 
-	reply, err := o.client.PutObject(ctx, request, withoutRetries)
+	reply, err := o.Client.PutObject(ctx, request, withoutRetries)
 	if err != nil {
 		return "", &backends.Error{Class: classOfPut(err), Err: err}
 	}

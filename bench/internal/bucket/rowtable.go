@@ -18,8 +18,8 @@ const recordsFolder = "records/"
 // rowTable is the [outbox.Table] that the interface suggests: an object for each record, and one for each row.
 // It does not escape keys and IDs, because those of the scenes need no escaping.
 type rowTable struct {
-	objects objects
-	scanner objects // For PendingKeys, whose GETs do not count as those of inputs.
+	objects Objects
+	scanner Objects // For PendingKeys, whose GETs do not count as those of inputs.
 }
 
 type record struct {
@@ -31,17 +31,17 @@ func rowName(key, id string) string { return "rows/" + key + "/" + id }
 
 func (t rowTable) Get(ctx context.Context, key string) ([]byte, string, error) {
 	var stored record
-	etag, err := t.objects.get(ctx, recordsFolder+key, &stored)
+	etag, err := t.objects.Get(ctx, recordsFolder+key, &stored)
 	return stored.Body, etag, err
 }
 
 func (t rowTable) Swap(ctx context.Context, key, token string, body []byte, pending bool) (string, error) {
-	return t.objects.put(ctx, recordsFolder+key, token, record{pending, body})
+	return t.objects.Put(ctx, recordsFolder+key, token, record{pending, body})
 }
 
 func (t rowTable) Insert(ctx context.Context, key string, entries []outbox.Entry[line]) []error {
 	return atOnce(entries, func(entry outbox.Entry[line]) error {
-		_, err := t.objects.put(ctx, rowName(key, entry.ID), "", entry.Row)
+		_, err := t.objects.Put(ctx, rowName(key, entry.ID), "", entry.Row)
 		if codeOf(err) == "PreconditionFailed" { // After any other conflict, the row may be absent.
 			return nil
 		}
@@ -55,7 +55,7 @@ func (t rowTable) Find(ctx context.Context, key string, ids []string) (map[strin
 
 	errs := atOnce(ids, func(id string) error {
 		var row line
-		etag, err := t.objects.get(ctx, rowName(key, id), &row)
+		etag, err := t.objects.Get(ctx, rowName(key, id), &row)
 		if err != nil || etag == "" {
 			return err
 		}
@@ -71,8 +71,8 @@ func (t rowTable) Find(ctx context.Context, key string, ids []string) (map[strin
 // PendingKeys has to read every record, because a listing does not show which are pending.
 func (t rowTable) PendingKeys(ctx context.Context) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		request := &sdk.ListObjectsV2Input{Bucket: aws.String(bucketName), Prefix: aws.String(recordsFolder)}
-		pages := sdk.NewListObjectsV2Paginator(t.scanner.client, request)
+		request := &sdk.ListObjectsV2Input{Bucket: aws.String(Name), Prefix: aws.String(recordsFolder)}
+		pages := sdk.NewListObjectsV2Paginator(t.scanner.Client, request)
 
 		for pages.HasMorePages() {
 			page, err := pages.NextPage(ctx)
@@ -83,7 +83,7 @@ func (t rowTable) PendingKeys(ctx context.Context) iter.Seq2[string, error] {
 
 			for _, object := range page.Contents {
 				var stored record
-				_, err := t.scanner.get(ctx, *object.Key, &stored)
+				_, err := t.scanner.Get(ctx, *object.Key, &stored)
 				if err == nil && !stored.Pending {
 					continue
 				}

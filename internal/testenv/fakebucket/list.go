@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -50,6 +51,11 @@ type listedFolder struct{ Prefix string }
 func (b *Bucket) list(query url.Values) *http.Response {
 	prefix := query.Get("prefix")
 
+	limit, err := strconv.Atoi(query.Get("max-keys"))
+	if err != nil || limit > pageLen {
+		limit = pageLen
+	}
+
 	var page listing
 	for _, name := range b.namesFrom(prefix, query.Get("continuation-token")) {
 		current, exists := b.objects[name].current()
@@ -60,7 +66,7 @@ func (b *Bucket) list(query url.Values) *http.Response {
 
 		switch {
 		case !exists || isFolded && slices.Contains(page.CommonPrefixes, folder):
-		case len(page.Contents)+len(page.CommonPrefixes) == pageLen:
+		case len(page.Contents)+len(page.CommonPrefixes) == limit:
 			page.IsTruncated, page.NextContinuationToken = true, name
 			return xmlReply(page)
 		case isFolded:
