@@ -41,7 +41,8 @@ var jobs = []job{
 
 	{name: "Expire 10 rows of 1 key", do: (*trial).expire, keys: 1, rows: 100, size: 10, index: forExpiry},
 	{name: "Expire 2000 rows of 1 key", do: (*trial).expire, keys: 1, rows: 2000, size: 2000, index: forExpiry},
-	{name: "Expire 2 rows each of 500 keys", do: (*trial).expire, keys: 500, rows: 4, size: 2, index: forExpiry},
+	{name: "Expire 2 of 6 rows each of 500 keys", do: (*trial).expire, keys: 500, rows: 4, size: 2, index: forExpiry},
+	{name: "Expire 2 of 60 rows each of 64 keys", do: (*trial).expire, keys: 64, rows: 58, size: 2, index: forExpiry},
 	{name: "Expire nothing of 500 keys", do: (*trial).expire, keys: 500, rows: 4, index: forExpiry},
 
 	{name: "SubmitAll: 10 to 1 key", do: (*trial).submitAll, keys: 1, size: 10},
