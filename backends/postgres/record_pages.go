@@ -28,10 +28,10 @@ WHERE kind = $1::text AND key = $2::text AND seq > 0 AND seq BETWEEN $3::bigint 
 		oldestFirst: r.Replace(page + ` ORDER BY seq LIMIT nullif($5::bigint, 0)`),
 		newestFirst: r.Replace(page + ` ORDER BY seq DESC LIMIT nullif($5::bigint, 0)`),
 
-		// Arguments: kind, keys, the longest body to return. Its length is known without fetching a large body.
+		// Arguments: kind, keys, the most rows of a key, the longest body to return. Its length is known without fetching a large body.
 		oldestRows: r.Replace(`
-SELECT asked.key, id, seq, CASE WHEN octet_length(body) <= $3::int THEN body END FROM unnest($2::text[]) AS asked (key),
-LATERAL (SELECT id, seq, body FROM SCHEMA.view_row WHERE kind = $1::text AND key = asked.key AND seq > 0 ORDER BY seq LIMIT 1) AS found`),
+SELECT asked.key, id, seq, CASE WHEN octet_length(body) <= $4::int THEN body END FROM unnest($2::text[]) AS asked (key),
+LATERAL (SELECT id, seq, body FROM SCHEMA.view_row WHERE kind = $1::text AND key = asked.key AND seq > 0 ORDER BY seq LIMIT $3::bigint) AS found`),
 
 		// Arguments: kind, keys, the length of a prefix.
 		recordPrefixes: r.Replace(`

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/store/rowstore"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
+	"github.com/goferry/goferry/outbox"
 )
 
 var everyRow = rowstore.Range{From: 1, To: math.MaxInt64}
@@ -126,4 +127,24 @@ func TestRoundTripsOfAnIdleExpiry(t *testing.T) {
 		INSERT INTO SCHEMA.view_row SELECT kind, key, 'a', 1, '0' FROM SCHEMA.record`, outboxtest.IdleRecord, outboxtest.IdleKeys)))
 
 	outboxtest.IdleExpiry(t, db.Kind("test"), sent.trips.Load)
+}
+
+func TestKeysWithOldRowsShareRoundTrips(t *testing.T) {
+	t.Parallel()
+
+	const keys = 320
+	var sent statements
+	db := newDB(t, func(c *pgxpool.Config) { c.ConnConfig.Tracer = &sent })
+	run(t, admin, db.In(addIndex))
+	run(t, admin, db.In(fmt.Sprintf(`
+		INSERT INTO SCHEMA.record (kind, key, fence, behind, body) SELECT 'test', n, 1, false, '{}' FROM generate_series(1, %d) AS n;
+		INSERT INTO SCHEMA.view_row SELECT kind, key, 9 - n, n, n::text::bytea FROM SCHEMA.record, generate_series(1, 4) AS n`, keys)))
+
+	before := sent.trips.Load()
+	isOld := func(_ string, e outbox.Entry[int]) bool { return e.Row <= 2 }
+	assert.Equal(t, assert.Value(outbox.OnEngine[int](db.Kind("test")).Expire(t.Context(), isOld)), 2*keys)
+
+	if trips := sent.trips.Load() - before; trips > keys/10 {
+		t.Errorf("%d keys took %d round trips", keys, trips)
+	}
 }

@@ -52,7 +52,7 @@ func allQueries(t *testing.T, e engine) []string {
 	page := pageSQL(indexes, rowstore.Range{})
 
 	queries := []string{page, countRowsSQL, deleteUnchangedSQL, makeOneMark, selectRegistering, renewMark}
-	queries = append(queries, oldestRowSQL(indexes), recordPrefixSQL(indexes), hasRowSQL(indexes))
+	queries = append(queries, oldestRowSQL(indexes), shortKeySQL(indexes), recordPrefixSQL(indexes), hasRowSQL(indexes))
 	queries = slices.AppendSeq(queries, maps.Values(readSQL))
 	return slices.AppendSeq(queries, maps.Values(writeSQL))
 }

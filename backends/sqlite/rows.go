@@ -69,7 +69,7 @@ func (e engine) readPage(ctx context.Context, key string, r rowstore.Range) ([]r
 	}
 	defer readTx.Rollback()
 
-	indexes, err := readRowIndexes(ctx, readTx)
+	indexes, err := e.rowIndexesIn(ctx, readTx)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,11 @@ func (e engine) readPage(ctx context.Context, key string, r rowstore.Range) ([]r
 	if err != nil {
 		return nil, err
 	}
+	return scanPage(rows, key)
+}
 
+// scanPage reads the ID, the number and the body of each row, and closes rows.
+func scanPage(rows *sql.Rows, key string) ([]rowstore.Row, error) {
 	return scanAll(rows, func(row *rowstore.Row) []any {
 		row.Key = key
 		return []any{&row.ID, &row.Seq, &row.Body}

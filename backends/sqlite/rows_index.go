@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
 	_ "embed"
 	"encoding/json"
 	"strings"
@@ -24,10 +25,17 @@ type rowIndexes struct {
 }
 
 func readRowIndexes(ctx context.Context, db querier) (rowIndexes, error) {
-	const query = `SELECT json_group_object(name, sql) FROM sqlite_schema WHERE type = 'index' AND tbl_name = 'row'`
+	return scanRowIndexes(db.QueryRowContext(ctx, readSQL[selectRowIndexes]))
+}
 
+// rowIndexesIn is readRowIndexes with a prepared statement. Compiling that takes longer than reading a short page.
+func (e engine) rowIndexesIn(ctx context.Context, readTx *sql.Tx) (rowIndexes, error) {
+	return scanRowIndexes(readTx.StmtContext(ctx, e.readStmts[selectRowIndexes]).QueryRowContext(ctx))
+}
+
+func scanRowIndexes(result *sql.Row) (rowIndexes, error) {
 	var text []byte
-	if err := db.QueryRowContext(ctx, query).Scan(&text); err != nil {
+	if err := result.Scan(&text); err != nil {
 		return rowIndexes{}, err
 	}
 

@@ -136,6 +136,11 @@ func wantCheapPages(t *testing.T, e engine, key string, most int) {
 		t.Errorf("a survey of %s touches %d pages", key, pages)
 	}
 
+	assert.Value(e.ShortKeys(t.Context(), []string{key}, 50, 1000))
+	if pages := pagesTouched(t, e); pages > 30 {
+		t.Errorf("finding out whether %s is short touches %d pages", key, pages)
+	}
+
 	var plan string
 	explain := e.readers.QueryRow("EXPLAIN QUERY PLAN "+recordPrefixSQL(rowIndexes{}), e.kind, key, 1)
 	assert.Must(t, explain.Scan(new(int), new(int), new(int), &plan))

@@ -12,14 +12,25 @@ import (
 	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
-var _ rowstore.Surveyor = engine{}
+var (
+	_ rowstore.Surveyor       = engine{}
+	_ rowstore.FirstPager     = engine{}
+	_ rowstore.ShortKeyReader = engine{}
+)
 
-// The statements of this file take the kind, a key and one more argument. A plus sign hides a value from the planner, which
+// The statements of this file take the kind, a key and further arguments. A plus sign hides a value from the planner, which
 // would otherwise compile the statement again for each key once ANALYZE has run.
 
 func oldestRowSQL(indexes rowIndexes) string {
 	return `SELECT id, seq, iif(length(body) <= ?3, body, NULL) FROM row ` + indexedBy(cmp.Or(indexes.bySeq, indexes.byID)) + `
-		WHERE kind = +?1 AND key = +?2 AND seq > 0 ORDER BY seq LIMIT 1`
+		WHERE kind = +?1 AND key = +?2 AND seq > 0 ORDER BY seq LIMIT +?4`
+}
+
+// shortKeySQL yields all rows of a key. If there are more than ?4, it first yields one without a body, at which its caller stops.
+func shortKeySQL(indexes rowIndexes) string {
+	ofKey := `FROM row ` + indexedBy(indexes.byID) + ` WHERE kind = +?1 AND key = +?2`
+	return `SELECT * FROM (SELECT id, seq, NULL ` + ofKey + ` LIMIT 1 OFFSET +?4)
+		UNION ALL SELECT id, seq, iif(length(body) <= ?3, body, NULL) ` + ofKey
 }
 
 func recordPrefixSQL(rowIndexes) string {
@@ -36,15 +47,46 @@ func (e engine) ListKeys(ctx context.Context, from string) (keys []string, next 
 }
 
 // OldestRows implements [rowstore.Surveyor].
-func (e engine) OldestRows(ctx context.Context, keys []string, maxBody int) (rows []rowstore.Row, err error) {
+func (e engine) OldestRows(ctx context.Context, keys []string, maxBody int) ([]rowstore.Row, error) {
+	return e.FirstPages(ctx, keys, 1, maxBody)
+}
+
+// FirstPages implements [rowstore.FirstPager].
+func (e engine) FirstPages(ctx context.Context, keys []string, limit, maxBody int) (rows []rowstore.Row, err error) {
 	err = e.lookUpEach(ctx, oldestRowSQL, keys, func(stmt *sql.Stmt, key string) error {
-		row := rowstore.Row{Key: key}
-		if err := stmt.QueryRow(e.kind, key, maxBody).Scan(&row.ID, &row.Seq, &row.Body); err != nil {
+		result, err := stmt.Query(e.kind, key, maxBody, limit)
+		if err != nil {
 			return err
 		}
 
-		rows = append(rows, row)
-		return nil
+		page, err := scanPage(result, key)
+		rows = append(rows, page...)
+		return err
+	})
+	return rows, err
+}
+
+// ShortKeys implements [rowstore.ShortKeyReader].
+func (e engine) ShortKeys(ctx context.Context, keys []string, limit, maxBody int) (rows []rowstore.Row, err error) {
+	err = e.lookUpEach(ctx, shortKeySQL, keys, func(stmt *sql.Stmt, key string) error {
+		result, err := stmt.Query(e.kind, key, maxBody, limit)
+		if err != nil {
+			return err
+		}
+		defer result.Close()
+
+		for result.Next() {
+			row := rowstore.Row{Key: key}
+			if err := result.Scan(&row.ID, &row.Seq, &row.Body); err != nil {
+				return err
+			}
+
+			rows = append(rows, row)
+			if len(row.Body) == 0 {
+				break
+			}
+		}
+		return result.Err()
 	})
 	return rows, err
 }
@@ -88,7 +130,7 @@ func (e engine) lookUpEach(ctx context.Context, query func(rowIndexes) string, k
 	}
 	defer readTx.Rollback()
 
-	indexes, err := readRowIndexes(ctx, readTx)
+	indexes, err := e.rowIndexesIn(ctx, readTx)
 	if err != nil {
 		return failed(err)
 	}

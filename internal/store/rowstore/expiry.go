@@ -32,6 +32,21 @@ type Surveyor interface {
 	KeysWithRow(ctx context.Context, ids map[string]string) ([]string, error)
 }
 
+// FirstPager is a [Surveyor] that reads the first pages of many keys in one request.
+type FirstPager interface {
+	// FirstPages is OldestRows for up to limit rows of each key. Those of one key are from the same moment.
+	FirstPages(ctx context.Context, keys []string, limit, maxBody int) ([]Row, error)
+}
+
+// ShortKeyReader is a [Surveyor] that reads many keys with few rows in one request, without the index.
+//
+// PostgreSQL is none, because finding out that a key is long would slow the expiry of such keys by up to a quarter.
+type ShortKeyReader interface {
+	// ShortKeys returns all rows of keys, in any order. It looks at no more than limit+1 rows of a key. If a key has more than
+	// limit, or a Body of more than maxBody bytes, at least one of its rows has an empty Body, and the others may be missing.
+	ShortKeys(ctx context.Context, keys []string, limit, maxBody int) ([]Row, error)
+}
+
 // KeyReader is an engine that can read the record of a key together with its rows.
 type KeyReader interface {
 	Remover

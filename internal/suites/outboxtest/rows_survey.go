@@ -31,17 +31,35 @@ func Survey(t *testing.T, engine durable.Engine) {
 	assert.Equal(t, next, "")
 	assert.EqualSlices(t, slices.Sorted(slices.Values(listed)), keys)
 
-	var oldest []string
-	for _, row := range assert.Value(surveyor.OldestRows(ctx, keys, 3)) {
-		oldest = append(oldest, strings.Join([]string{row.Key, row.ID, string(row.Body)}, "|"))
+	assert.EqualSlices(t, describeRows(assert.Value(surveyor.OldestRows(ctx, keys, 3))), []string{keys[1] + "||", "|z|123"})
+
+	all := []string{keys[1] + "||", "|a|4", "|z|123"}
+	if pager, ok := engine.(rowstore.FirstPager); ok {
+		assert.EqualSlices(t, describeRows(assert.Value(pager.FirstPages(ctx, keys, 2, 3))), all)
 	}
-	assert.EqualSlices(t, slices.Sorted(slices.Values(oldest)), []string{keys[1] + "||", "|z|123"})
+	if reader, ok := engine.(rowstore.ShortKeyReader); ok {
+		assert.EqualSlices(t, describeRows(assert.Value(reader.ShortKeys(ctx, keys, 2, 3))), all)
+
+		long := assert.Value(reader.ShortKeys(ctx, keys[:1], 1, 3))
+		assert.Equal(t, len(long), 1)
+		assert.Equal(t, len(long[0].Body), 0)
+	}
 
 	prefixes := assert.Value(surveyor.RecordPrefixes(ctx, []string{keys[1], "absent"}))
 	assert.DeepEqual(t, prefixes, map[string][]byte{keys[1]: long[:rowstore.RecordPrefix]})
 
 	ids := map[string]string{keys[0]: "", keys[1]: "", "emptied": "a"}
 	assert.EqualSlices(t, assert.Value(surveyor.KeysWithRow(ctx, ids)), keys[1:2])
+}
+
+// describeRows returns the key, the ID and the body of each row as text, sorted.
+func describeRows(rows []rowstore.Row) (texts []string) {
+	for _, row := range rows {
+		texts = append(texts, strings.Join([]string{row.Key, row.ID, string(row.Body)}, "|"))
+	}
+
+	slices.Sort(texts)
+	return texts
 }
 
 // The fixture of [IdleExpiry] has IdleKeys settled records with the body IdleRecord, each with the row "a" whose body is "0".

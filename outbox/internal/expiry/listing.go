@@ -117,19 +117,25 @@ func (r *run) pages(ctx context.Context, list lister) iter.Seq[[]string] {
 // visitEach calls visit for each item, which stands for a key, and removes the rows that visit has taken.
 func visitEach[T any](ctx context.Context, r *run, items []T, visit func(context.Context, T)) {
 	for part := range slices.Chunk(items, keysPerFlush) {
-		began := time.Now()
+		r.batchBegan = time.Now()
 		for _, item := range part {
 			if !r.goesOn(ctx) {
 				return
 			}
 			visit(ctx, item)
-
-			if halfTimeIsOver(ctx, began) { // The deadline would discard the batch.
-				r.flush(ctx)
-				began = time.Now()
-			}
+			r.flushIfLate(ctx)
 		}
 		r.flush(ctx)
+	}
+}
+
+// isLate reports whether the deadline of ctx is so near that it might discard the batch.
+func (r *run) isLate(ctx context.Context) bool { return halfTimeIsOver(ctx, r.batchBegan) }
+
+func (r *run) flushIfLate(ctx context.Context) {
+	if r.isLate(ctx) {
+		r.flush(ctx)
+		r.batchBegan = time.Now()
 	}
 }
 

@@ -55,6 +55,8 @@ var sorts = map[string]func(*store) durable.Engine{
 	"bodyReplacer": func(s *store) durable.Engine { return replacer{s} },
 	"unindexed":    func(s *store) durable.Engine { return unindexed{s} },
 	"concurrent":   func(s *store) durable.Engine { return concurrent{s} },
+	"FirstPager":   func(s *store) durable.Engine { return firstPager{s} },
+	"ShortKeys":    func(s *store) durable.Engine { return unindexedFirstPager{firstPager{s}} },
 	"KeyReader": func(s *store) durable.Engine {
 		return struct {
 			durable.Engine
@@ -74,6 +76,31 @@ func (u unindexed) RowsIndexed(ctx context.Context) (bool, error) {
 type concurrent struct{ *store }
 
 func (concurrent) Traits() bundled.Traits { return bundled.Traits{KeysAtOnce: 4} }
+
+type firstPager struct{ *store }
+
+// FirstPages returns the newest rows first, because the order is not promised.
+func (f firstPager) FirstPages(_ context.Context, keys []string, limit, maxBody int) ([]rowstore.Row, error) {
+	rows, err := f.firstRows(keys, limit, maxBody)
+	slices.Reverse(rows)
+	return rows, err
+}
+
+func (f firstPager) ShortKeys(ctx context.Context, keys []string, limit, maxBody int) ([]rowstore.Row, error) {
+	rows, err := f.FirstPages(ctx, keys, limit, maxBody)
+	for i, row := range rows {
+		if len(f.rows[row.Key]) > limit {
+			rows[i].Body = nil
+		}
+	}
+	return rows, err
+}
+
+type unindexedFirstPager struct{ firstPager }
+
+func (u unindexedFirstPager) RowsIndexed(ctx context.Context) (bool, error) {
+	return unindexed{u.store}.RowsIndexed(ctx)
+}
 
 func (s *store) heal() {
 	s.fault = func(string, ...string) error { return nil }
@@ -209,10 +236,14 @@ func (s *store) PageRows(ctx context.Context, key string, r rowstore.Range) ([]r
 	return rows, err
 }
 
-func (s *store) OldestRows(_ context.Context, keys []string, maxBody int) (rows []rowstore.Row, err error) {
+func (s *store) OldestRows(_ context.Context, keys []string, maxBody int) ([]rowstore.Row, error) {
+	return s.firstRows(keys, 1, maxBody)
+}
+
+func (s *store) firstRows(keys []string, limit, maxBody int) (rows []rowstore.Row, err error) {
 	err = s.request("rows", keys, func() {
 		for _, key := range keys {
-			for _, row := range s.rows[key][:min(1, len(s.rows[key]))] {
+			for _, row := range s.rows[key][:min(limit, len(s.rows[key]))] {
 				if len(row.Body) > maxBody {
 					row.Body = nil
 				}

@@ -10,20 +10,27 @@ import (
 	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
-// survey is a run whose keys share their reads, unless they have old rows. If a shared read fails, its keys are read one
+// survey is a run whose keys share their reads, unless they have many old rows. If a shared read fails, its keys are read one
 // by one, and only the errors of those reads count.
 type survey struct {
 	pagedRun
 
-	surveyor rowstore.Surveyor
-	atOnce   int // The keys with old rows whose first pages are read concurrently. It is at least 1.
+	surveyor   rowstore.Surveyor
+	firstPager rowstore.FirstPager     // nil if the surveyor is none
+	shortKeys  rowstore.ShortKeyReader // nil if the surveyor is none
+	atOnce     int                     // The keys whose first pages may be read together or concurrently. It is at least 1.
 }
 
 func (s survey) expireAll(ctx context.Context) {
 	for keys := range s.pages(ctx, s.surveyor.ListKeys) {
-		if s.indexed {
+		switch {
+		case s.indexed:
 			s.expireInGroups(ctx, keys, rowstore.MaxSurveyedKeys)
-		} else {
+		case s.shortKeys != nil:
+			for part := range slices.Chunk(keys, keysPerFlush) {
+				visitEach(ctx, s.run, slices.Collect(slices.Chunk(part, sharedPages)), s.expireWithoutIndex)
+			}
+		default:
 			visitEach(ctx, s.run, keys, s.expire)
 		}
 
@@ -56,7 +63,7 @@ func (s survey) expireInGroups(ctx context.Context, keys []string, size int) {
 		var narrow []rowstore.Row
 		var wide []string
 		for _, row := range shuffled(oldest) {
-			if len(row.Body) == 0 {
+			if lacksBody(row) {
 				wide = append(wide, row.Key)
 			} else {
 				narrow = append(narrow, row)
@@ -77,46 +84,69 @@ type start struct {
 	oldest rowstore.Row
 	limit  int
 
-	rows []rowstore.Row
-	err  error
+	isRead bool
+	rows   []rowstore.Row
+	err    error
+}
+
+func (first *start) read(ctx context.Context, pager rowstore.Pager) {
+	first.rows, first.err = pager.PageRows(ctx, first.oldest.Key, rowstore.Range{From: 1, To: math.MaxInt64, Limit: first.limit})
+	first.isRead = true
 }
 
 // expireFromOldest expires keys whose oldest rows have been read, perhaps a thousand keys ago. If such a row is old, it
 // reads the key from its beginning again, because a key that has been deleted since can have new rows with lower numbers.
 func (s survey) expireFromOldest(ctx context.Context, oldest []rowstore.Row) {
-	var starts []start
+	for len(oldest) > 0 && s.goesOn(ctx) {
+		starts, judged := s.judgeOldest(ctx, oldest)
+		oldest = oldest[judged:]
+
+		s.readAhead(ctx, starts)
+		for _, first := range starts {
+			if !s.goesOn(ctx) {
+				return
+			}
+
+			if !first.isRead {
+				first.read(ctx, s.pager)
+			}
+			if s.noteRead(ctx, first.oldest.Key, first.err) {
+				s.expireFrom(ctx, first)
+			}
+			s.flushIfLate(ctx)
+		}
+		s.flushIfLate(ctx)
+	}
+}
+
+// judgeOldest returns the starts of the keys whose oldest rows are old, and the number of rows that it has judged. It stops
+// early if the run is late, because a slow judge could otherwise use up the time before any row is removed.
+func (s survey) judgeOldest(ctx context.Context, oldest []rowstore.Row) (starts []start, judged int) {
 	for _, row := range oldest {
 		if s.isOld(row) {
 			starts = append(starts, start{oldest: row, limit: min(firstPage, 1+pageAfter(row))})
 		}
-	}
 
-	s.readStarts(ctx, starts)
-
-	for _, first := range starts {
-		if s.ended == nil && s.noteRead(ctx, first.oldest.Key, first.err) {
-			s.expireFrom(ctx, first)
+		judged++
+		if s.isLate(ctx) || ctx.Err() != nil {
+			break
 		}
 	}
+	return starts, judged
 }
 
-// readStarts fills starts. It reads the last one on the caller's goroutine, so one key needs no other.
-func (s survey) readStarts(ctx context.Context, starts []start) {
-	var reads sync.WaitGroup
-	defer reads.Wait()
-
-	for i := range starts {
-		first := &starts[i]
-		read := func() {
-			wanted := rowstore.Range{From: 1, To: math.MaxInt64, Limit: first.limit}
-			first.rows, first.err = s.pager.PageRows(ctx, first.oldest.Key, wanted)
+// readAhead reads those of starts for which that is faster than reading each in its turn.
+func (s survey) readAhead(ctx context.Context, starts []start) {
+	switch {
+	case len(starts) < 2 || !s.goesOn(ctx):
+	case s.firstPager != nil:
+		s.readTogether(ctx, starts)
+	default:
+		var reads sync.WaitGroup
+		for i := range starts {
+			reads.Go(func() { starts[i].read(ctx, s.pager) })
 		}
-
-		if i < len(starts)-1 {
-			reads.Go(read)
-		} else {
-			read()
-		}
+		reads.Wait()
 	}
 }
 
