@@ -28,13 +28,14 @@ var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Secon
 // Unknown does not prove that the input was never applied. Its commit may still be under way. Or the
 // record may keep only its latest IDs, and have forgotten this ID.
 //
-// So do not resend a Committed input because Await says Unknown. Resending is harmless while the record
-// remembers the ID. A record that has forgotten the ID would apply the input a second time.
+// If an input was Committed, do not take Unknown as a reason to resend that input. Resending is
+// harmless while the record remembers the ID. A record that has forgotten the ID would apply the input
+// a second time.
 //
-// Await reads the store whenever this process has projected the key, and otherwise at intervals that
-// grow to two seconds. It retries a failed read. Await returns an error only if a read fails
-// permanently, or if ctx ends before any read has succeeded. On PostgreSQL with a synchronous standby,
-// a read that finds the entry succeeds only once the standby has the entry.
+// Await reads the store at intervals that grow to two seconds. It also reads at once each time that
+// this process finishes a projection of the key. It retries a failed read. Await returns an error only
+// if a read fails permanently, or if ctx ends before any read has succeeded. On PostgreSQL with a
+// synchronous standby, a read that finds the entry succeeds only once the standby has the entry.
 //
 // Await panics if [ProjectedWrite].Find is nil.
 func (p Provided[E, K, I, ID, O]) Await(ctx context.Context, key K, id ID) (Status, error) {

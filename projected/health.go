@@ -36,6 +36,12 @@ const hungAfter = time.Minute
 // lag asks the store how far the view is behind. The bundled stores have the method Lag for that. If
 // lag fails, the check returns its error.
 //
+// A busy key can cause a false alarm if your projection writes the view and clears the marker in two
+// separate writes. If a new commit comes between those two writes every time, the record stays pending
+// although its view advances. Lag measures how long the record has been pending, so the check fails. If
+// you have such keys, write a lag function that compares the view's version with the record's version,
+// and leaves out the keys whose views keep up.
+//
 // Because the check asks the store, it works in any process, and also notices that no sweeper is
 // running anywhere. [Sweeper.Health] knows only about one sweeper.
 func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duration) func(context.Context) error {

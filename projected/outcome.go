@@ -11,10 +11,12 @@ const (
 	// error from a ferry or a fold, which means that a write may have succeeded.
 	Unknown Status = iota
 
-	// Projected means that the input is stored, and that the view includes it.
+	// Projected means that the input's batch is committed, and that the view includes whatever the input
+	// has changed.
 	Projected
 
-	// Committed means that the input is stored, and that the view may still lack it.
+	// Committed means that the input's batch is committed, and that the view may still lack what the input
+	// has changed.
 	//
 	// Neither Projected nor Committed means that the step has accepted the input. In an [Outcome], a
 	// rejected input has one of these statuses too, so look at Result first.

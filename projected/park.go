@@ -17,9 +17,9 @@ var ErrParked = failure.New("projected: the key is parked: fix the view, then un
 // Park says when a [Sweeper] gives up on a projection that can never succeed.
 //
 // Suppose that one account's name is too long for the index. Sweepers retry that record for ever.
-// Worse, the view's lag is the age of the oldest pending record, so the alert of [Health] never ends,
-// and hides any other trouble. With this setting, a sweeper parks the record once five visits have
-// failed and the first failure is an hour old:
+// Worse, a store's Lag reports the age of the oldest pending record, so the alert of [Health] never
+// ends, and hides any other trouble. With this setting, a sweeper parks the record once five visits
+// have failed and the first failure is an hour old:
 //
 //	sweeper.Park = projected.Park{Tries: 5, Age: time.Hour}
 //
