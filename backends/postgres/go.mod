@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270110001338-966034e4c496
+	github.com/goferry/goferry v0.0.0-20270110032532-85320efb2e25
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

@@ -6,11 +6,11 @@ require (
 	github.com/aws/aws-sdk-go-v2 v1.52.2
 	github.com/aws/aws-sdk-go-v2/config v1.33.26
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.10
-	github.com/goferry/goferry v0.0.0-20270110001338-966034e4c496
+	github.com/goferry/goferry v0.0.0-20270110032532-85320efb2e25
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270109230612-78bfb43649af
-	github.com/goferry/goferry/backends/postgres v0.0.0-20270109230612-78bfb43649af
+	github.com/goferry/goferry/backends/postgres v0.0.0-20270110032532-85320efb2e25
 	github.com/goferry/goferry/backends/s3 v0.0.0-20270109230612-78bfb43649af
-	github.com/goferry/goferry/backends/sqlite v0.0.0-20270109230612-78bfb43649af
+	github.com/goferry/goferry/backends/sqlite v0.0.0-20270110032532-85320efb2e25
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/schollz/progressbar/v3 v3.19.1
