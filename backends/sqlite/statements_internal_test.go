@@ -11,6 +11,7 @@ import (
 	sqlite3 "modernc.org/sqlite"
 
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/internal/store/rowstore"
 )
 
 // refused is one more than the number of the first statement that has failed, or 0.
@@ -83,9 +84,25 @@ func TestFailures(t *testing.T) {
 	db, _ := openFile(t)
 	all := &breakable{t, db, map[*sql.Stmt]func(){}}
 	used := storetest.Failures(t, engine{db, "test"}, db.Kinds, all)
+	used[failPage(t, all)] = true
+
 	all.each(func(_ statements, name statement, _ preparer) {
 		if !used[textOf(name)] {
 			t.Errorf("no operation uses this statement: %s", textOf(name))
 		}
 	})
+}
+
+// failPage breaks the search for the indexes, which no operation of storetest.Failures makes. It checks that a page then
+// fails, and returns the statement that has failed.
+func failPage(t *testing.T, all *breakable) string {
+	t.Helper()
+	all.Break(func(text string) bool { return text == readSQL[selectRowIndexes] })
+	defer all.Mend()
+
+	_, err := engine{all.db, "test"}.PageRows(t.Context(), "k", rowstore.Range{From: 1, To: 1})
+	if err == nil {
+		t.Error("a page ignores the failed search for its index")
+	}
+	return all.Failed()
 }
