@@ -60,6 +60,12 @@ func TestFailures(t *testing.T) {
 	statements.Break(func(name string) bool { return name == "putSingles" }) // Failures puts only several rows.
 	used["putSingles"] = db.Engine("test").Put(t.Context(), "k", []durable.StoredRow{{ID: "a", Body: []byte("{}")}}) != nil
 
+	statements.Mend()
+	statements.Failed()
+	statements.Break(func(name string) bool { return name == "readInRound" }) // Failures joins no round.
+	place := db.Engine("test").JoinRound(t.Context(), "k", []string{"a"}, false, storetest.Patience)
+	used[statements.Failed()] = place == nil
+
 	for name := range all {
 		if !used[name] && name != "update" && name != "settle" && name != "takeTurn" && name != "locked" && name != "checkWitnesses" { // These are for concurrent writes and deliveries.
 			t.Errorf("no operation uses the statement %s", name)
