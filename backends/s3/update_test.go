@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -228,22 +229,24 @@ func TestARefusedBatchDoesNotFallBackOnTwoWrites(t *testing.T) {
 
 func TestRowsAboveTheLimitOfOneWriteTakeSeveral(t *testing.T) {
 	t.Parallel()
-	ctx, engine := t.Context(), kindOn(newInstantFake().Do, realSize)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, engine := t.Context(), kindOn(newInstantFake().Do, realSize)
 
-	var rows []durable.StoredRow
-	for _, id := range []string{"a", "b", "c", "d"} {
-		rows = append(rows, durable.StoredRow{ID: id, Body: []byte(strings.Repeat(id, 5<<20))})
-	}
+		var rows []durable.StoredRow
+		for _, id := range []string{"a", "b", "c", "d"} {
+			rows = append(rows, durable.StoredRow{ID: id, Body: []byte(strings.Repeat(id, 5<<20))})
+		}
 
-	assert.ErrorIs(t, assert.Err(engine.CommitWithRows(ctx, "k", 0, []byte("{}"), rows[:2])), backends.ErrTooLarge)
+		assert.ErrorIs(t, assert.Err(engine.CommitWithRows(ctx, "k", 0, []byte("{}"), rows[:2])), backends.ErrTooLarge)
 
-	stored := assert.Value(engine.Commit(ctx, "k", 0, durable.StoredRecord{Body: rows[0].Body, Behind: true}))
-	assert.ErrorIs(t, engine.Settle(ctx, "k", stored.Fence+1, nil, rows[:2]), backends.ErrConflict)
-	assert.Must(t, engine.Settle(ctx, "k", stored.Fence, nil, rows[:2]))
-	assert.Must(t, engine.Put(ctx, "k", rows))
+		stored := assert.Value(engine.Commit(ctx, "k", 0, durable.StoredRecord{Body: rows[0].Body, Behind: true}))
+		assert.ErrorIs(t, engine.Settle(ctx, "k", stored.Fence+1, nil, rows[:2]), backends.ErrConflict)
+		assert.Must(t, engine.Settle(ctx, "k", stored.Fence, nil, rows[:2]))
+		assert.Must(t, engine.Put(ctx, "k", rows))
 
-	assert.Equal(t, assert.Value(engine.Read(ctx, "k")).Behind, false)
-	assert.DeepEqual(t, assert.Value(engine.Rows(ctx, "k")), rows)
+		assert.Equal(t, assert.Value(engine.Read(ctx, "k")).Behind, false)
+		assert.DeepEqual(t, assert.Value(engine.Rows(ctx, "k")), rows)
+	})
 }
 
 // submitAll lets each process submit to one key from ten goroutines, and returns how many calls have taken over 5 s.
