@@ -8,16 +8,16 @@ import (
 	"sync"
 )
 
-// HotKeys finds the keys that have had the most inputs lately. Use it when a ferry is overloaded and
-// you do not know by which key:
+// HotKeys finds the keys that have had the most inputs lately. Use it to find out which key is overloading a
+// ferry:
 //
 //	var hot ferry.HotKeys
 //	config.Observer = hot.Observer()
 //	...
 //	fmt.Println(hot.Hottest(5))
 //
-// It samples the batches, and takes a fixed amount of memory however many keys there are. It finds a
-// key that has many more inputs than the others, but the order of similar keys is up to chance.
+// It samples the batches, and takes a fixed amount of memory however many keys there are. It finds a key that
+// has many more inputs than the others, but keys with about the same load may come in any order.
 //
 // The zero value is ready for use, and its methods are safe for concurrent use.
 type HotKeys struct {

@@ -29,21 +29,20 @@ var errNoOrder = failure.New("ferry: SubmitInOrder needs a ferry that keeps each
 // SubmitInOrder is [Ferry.SubmitAll] for inputs that must not overtake each other, such as the lines of
 // a file.
 //
-// Suppose that lines 1 to 3 are for one account, and the batch with line 2 fails. Line 3 is then not
-// sent, and fails with [ErrSkipped], unless it has already failed for another reason. Any error stops a
+// Suppose that lines 1 to 3 are for one account, and the batch with line 2 fails while line 3 is still queued. Line 3
+// is then not sent, and fails with [ErrSkipped], unless it has already failed for another reason. Any error stops a
 // key's later inputs in this way. Other keys go on, and so do other callers of the same key.
 //
 // If your store recognizes inputs that it already has, you can then resubmit all lines, or only the
 // failed lines in their order. You may leave out a line that you give up on. Finish resubmitting before
 // you submit newer inputs of the same keys. docs/lanes.md#importing-in-order has a whole importer.
 //
-// A pipeline may reject an input, such as a withdrawal from an empty account. A rejection is an output
-// and not an error, so the later inputs go on. Suppose that the withdrawal on line 2 is rejected, and
-// the deposit on line 3 is stored. If you resubmit all lines, the withdrawal could be accepted after
-// all. To prevent that, let your pipeline store its rejections. Package outbox stores the latest
-// rejections of SubmitInOrder for you. The ferry notes in the batch's context which inputs came from
-// SubmitInOrder, and the outbox reads that note. If you wrap an outbox's batch function, your wrapper
-// must therefore pass the batch's context on.
+// A pipeline may reject an input, such as a withdrawal from an empty account. A rejection is an output and not an
+// error, so the later inputs go on. Suppose that the withdrawal on line 2 is rejected, and the deposit on line 3 is
+// stored. If you resubmit all lines, the withdrawal could be accepted after all. To prevent that, let your pipeline
+// store its rejections. Package outbox stores the latest rejections of SubmitInOrder for you. It learns from the
+// batch's context whether an input came from SubmitInOrder. If you wrap the batch function of package outbox, your
+// wrapper must therefore pass that context on.
 //
 // The ferry can skip only the inputs of later batches. If lines 2 and 3 share a batch, and your batch
 // function fails line 2 with [InputErrors], the batch function must itself fail line 3 too.

@@ -24,19 +24,18 @@ type Observer struct {
 	// before the callers get their answers. ctx is the context that BatchStarted returned. err is the
 	// batch's error, which is an [InputErrors] if only some inputs have failed.
 	//
-	// To recognize a timeout, use errors.Is(err, context.DeadlineExceeded). If the whole batch fails
-	// after its context has ended, err matches the context's error, even if the store's own error does
-	// not. A permanent error is the exception, and is passed on unchanged.
+	// To recognize a timeout, use errors.Is(err, context.DeadlineExceeded). If the whole batch fails after its
+	// context has ended, err matches the context's error, even if the store's own error does not. That does not
+	// apply to a permanent error, which the hook gets unchanged.
 	BatchEnded func(ctx context.Context, b Batch, err error)
 
-	// Overdue runs if Config.BatchTimeout or Close has ended a batch's context, and the batch function
-	// does not return within Config.CancelGrace. The callers get their errors afterwards. The key stays
-	// blocked until the batch function returns, and the batch keeps its slot unless it has stalled.
+	// Overdue is called if Config.BatchTimeout or Close has ended a batch's context, and the batch function does
+	// not return within Config.CancelGrace. The callers get their errors afterwards. The key stays blocked until
+	// the batch function returns, and the batch keeps its slot unless it has stalled.
 	Overdue func(b Batch)
 
-	// ProjectionFailed runs if an update of a view fails or panics after its callers have stopped waiting
-	// for it (see Config.StallAfter), so that no caller gets the error. The view stays out of date until
-	// a sweeper or a later batch updates it.
+	// ProjectionFailed is called if the update of a view fails or panics when no caller is left to get the error
+	// (see Config.StallAfter). The view stays out of date until a sweeper or a later batch updates it.
 	ProjectionFailed func(key any, err error)
 
 	// Overloaded runs for each input that the queue has refused. bound is the limit that was reached.
@@ -57,7 +56,7 @@ type Batch struct {
 	// Size is the number of its inputs, and Weight is their total weight.
 	Size, Weight int
 
-	// Wait is the time from the submission of its oldest input to Start.
+	// Wait is how long its oldest input had waited when the batch started.
 	Wait time.Duration
 
 	// Start is when the batch started.
@@ -73,9 +72,9 @@ type Batch struct {
 	// Abandoned is the number of inputs whose callers left without a result while the batch ran.
 	Abandoned int
 
-	// Throttled is the number of attempts that the store refused for the time being, because it was
-	// throttling, busy or down. The error of such an attempt is a [failure.RetryAfter] or a
-	// [failure.NotWritten], and is neither a conflict nor permanent.
+	// Throttled is the number of attempts that the store refused for the time being, because it was throttling,
+	// busy or down. An attempt counts if its error is a [failure.RetryAfter] or a [failure.NotWritten], unless
+	// that error is permanent or reports a conflict with another writer.
 	//
 	// The count covers the batch's final error, each error that package schedule has retried within the
 	// batch, and each request that throttle.Retry has resent.

@@ -62,12 +62,12 @@ func (w *Warehouse) Write(_ context.Context, article string, read, next Stock) (
 func take(s Stock, o Order) (next Stock, taken, changed bool) {
 	switch {
 	case slices.Contains(s.Orders, o.ID):
-		return s, true, false // A duplicate gets its first result.
+		return s, true, false // The order was applied before.
 	case o.Take > s.Left:
 		return s, false, false // A rejection is a result, and not an error.
 	}
 	s.Left -= o.Take
-	s.Orders = append(slices.Clip(s.Orders), o.ID) // Clip makes append copy.
+	s.Orders = append(slices.Clip(s.Orders), o.ID) // With Clip, append allocates a new array.
 	return s, true, true
 }
 

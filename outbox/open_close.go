@@ -16,19 +16,20 @@ import (
 // This file has the life of an [Outbox]: its sweeper, its probe and its end.
 
 // Live is for a liveness probe: an error means that the process should be restarted. It fails if a batch or the
-// sweeper has ignored its deadline for a minute, and with [ferry.ErrClosed] once the outbox is closed. It makes no
-// request, so a store that is down or slow does not fail it.
+// sweeper has ignored its deadline for a minute. After Close, it returns [ferry.ErrClosed]. It makes no request, so
+// a store that is down or slow does not fail it.
 func (o *Outbox[S, I, Row]) Live() error {
 	return errors.Join(o.lanes.Live(), o.sweeper.live())
 }
 
 // Close finishes the inputs that are queued or in a batch, and refuses new inputs with [ferry.ErrClosed]. Then it
 // stops the sweeper, and whatever [Options].Instrument has started. Rows that still wait are left to the sweeper of
-// another process, or of the next start. If an input fails meanwhile, the error goes to its Submit, and not to Close.
+// another process, or of this program after a restart. If an input fails during Close, the error goes to its
+// Submit, and not to Close.
 //
 // If ctx ends first, Close cancels the remaining batches, and returns the error of ctx. What was committed is safe.
-// Close waits up to Lanes.CancelGrace, a second by default, for the cancelled batches to return, and then as long
-// again for the sweeper. Only a function that ignores its context can outlive Close.
+// Close waits up to Lanes.CancelGrace, a second by default, for the cancelled batches to return, and then up to
+// another CancelGrace for the sweeper. Only a function that ignores its context can outlive Close.
 //
 // Close may be called again. It does not close the store, so State, Lookup and Await keep working.
 func (o *Outbox[S, I, Row]) Close(ctx context.Context) error {

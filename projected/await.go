@@ -17,9 +17,9 @@ import (
 // short.
 var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Second).JitteredBetween(0.5, 1)
 
-// Await waits until the view of key includes the entry with this ID. Use it for a client that was told
-// [Committed], and now wants to read its own write. Await only reads, so a sweeper or a later batch
-// must do the projecting. It returns one of three statuses:
+// Await waits until the view of key includes the entry with this ID. Use it for a client that got the status
+// [Committed], and now wants to read its own write. Await only reads, so a sweeper or a later batch must do the
+// projecting. It returns one of three statuses:
 //
 //   - [Projected], as soon as the view includes the entry.
 //   - [Committed], if ctx ends before that.
@@ -28,9 +28,8 @@ var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Secon
 // Unknown does not prove that the input was never applied. Its commit may still be under way. Or the
 // record may keep only its latest IDs, and have forgotten this ID.
 //
-// If an input was Committed, do not take Unknown as a reason to resend that input. Resending is
-// harmless while the record remembers the ID. A record that has forgotten the ID would apply the input
-// a second time.
+// If Call has reported the status Committed for an input, and Await now returns Unknown, the record has
+// forgotten the ID. Do not resend that input, because it would be applied a second time.
 //
 // Await reads the store at intervals that grow to two seconds. It also reads at once each time that
 // this process finishes a projection of the key. It retries a failed read. Await returns an error only

@@ -36,7 +36,7 @@ func (a Account) Pending() bool { return a.Stale }
 // credit is the step. It answers with the deposit's number.
 func credit(a Account, d Deposit) (next Account, number int, changed bool) {
 	if i := slices.Index(a.IDs, d.ID); i >= 0 {
-		return a, i + 1, false // A duplicate gets its first answer.
+		return a, i + 1, false // A duplicate gets the same answer as before.
 	}
 	a.IDs = append(slices.Clip(a.IDs), d.ID)
 	a.Balance += d.Cents

@@ -15,7 +15,7 @@ var (
 	// running.
 	ErrNotSweeping = errors.New("projected: the sweeper is not running")
 
-	// ErrLate is the error of the check that [Health] returns, if a key has been pending for too long.
+	// ErrLate means that a key has been pending for too long: see [Health].
 	ErrLate = errors.New("projected: the view is late")
 )
 
@@ -33,14 +33,14 @@ const hungAfter = time.Minute
 //	...
 //	err := check(ctx)
 //
-// lag asks the store how far the view is behind. The bundled stores have the method Lag for that. If
-// lag fails, the check returns its error.
+// The first argument is a function that asks the store how far the view is behind. For a bundled store,
+// pass its method Lag. If that function fails, the check returns its error.
 //
 // A busy key can cause a false alarm if your projection writes the view and clears the marker in two
 // separate writes. If a new commit comes between those two writes every time, the record stays pending
-// although its view advances. Lag measures how long the record has been pending, so the check fails. If
-// you have such keys, write a lag function that compares the view's version with the record's version,
-// and leaves out the keys whose views keep up.
+// although its view advances. A store's Lag reports how long the record has been pending, so the check
+// fails. If you have such keys, write a lag function that compares the view's version with the record's
+// version, and leaves out the keys whose views keep up.
 //
 // Because the check asks the store, it works in any process, and also notices that no sweeper is
 // running anywhere. [Sweeper.Health] knows only about one sweeper.
@@ -66,9 +66,9 @@ func Health(lag func(context.Context) (backends.Lag, error), maxAge time.Duratio
 //   - A visit or a scan is stuck: see [Round].Stuck.
 //   - The sweeper scans for the keys of a [LogView] that its pipeline does not project.
 //
-// A visit that fails is not among the reasons, so use the function [Health] to notice a view that is
-// down. This method fails during an outage of the store, which a restart would not fix. So use this
-// method for alerts, and [Sweeper.Live] for a liveness probe. Both may be called at any time.
+// A visit that fails is not among the reasons, so use the package's function [Health] to notice a view
+// that is down. Sweeper.Health fails during an outage of the store, which a restart would not fix. So
+// use it for alerts, and use [Sweeper.Live] for a liveness probe. Both may be called at any time.
 func (s *Sweeper[K, ID]) Health() error {
 	r := s.current.Load()
 	if r == nil {

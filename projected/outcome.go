@@ -64,8 +64,8 @@ type Outcome[E error, O any] struct {
 	// Err says why the status is Committed, and is nil for Projected. It is the error of this input's
 	// row, or else the last error of the whole projection.
 	//
-	// If several rows have failed with the same error, that error could quote another caller's row. Its
-	// text has then passed through [Redact]. errors.As still finds the driver's error.
+	// If several rows have failed with the same error, the text of Err is passed through [Redact],
+	// because it could quote another caller's row. errors.As still finds the driver's error.
 	Err error
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// ErrParked tells [Sweeper].OnVisit that this visit has parked a record, or an entry of a log, so that
-// sweepers stop retrying it. See [Park].
+// ErrParked means that a sweeper has given up on a record, or on an entry of a log, and that sweepers no longer
+// retry it: see [Park]. The sweeper passes ErrParked to its OnVisit.
 var ErrParked = failure.New("projected: the key is parked: fix the view, then unpark it")
 
 // Park says when a [Sweeper] gives up on a projection that can never succeed.
@@ -31,29 +31,30 @@ var ErrParked = failure.New("projected: the key is parked: fix the view, then un
 // A new commit to a parked record unparks it too. The record keeps its count of failures, so the next
 // failed visit parks it again. A successful projection resets the count.
 //
-// A pipeline on records needs [ProjectedWrite.Parking] for all this, and parks a record as a whole. A
-// pipeline on logs parks single entries, and only entries that the view has skipped: see [Tail]. An
-// entry that blocks the later entries of its key is never parked, and a [StateView] parks nothing.
+// A pipeline from [WholeRecord] or [New] parks a record as a whole, and only if you have prepared the pipeline with
+// [ProjectedWrite.Parking]. A pipeline on logs parks single entries, and only entries that the view has skipped:
+// see [Tail]. An entry that blocks the later entries of its key is never parked, and a [StateView] parks nothing.
 //
 // The zero Park never parks.
 type Park struct {
-	// Tries is how many visits must have failed, in all processes together. Failures in the key's
-	// batches do not count, or a busy key would use up its tries in seconds. In a log, the failure that
-	// made the view skip an entry counts as that entry's first try. Set a small number, such as 5.
+	// Tries is how many visits of sweepers must fail before a record is parked, counted over all processes.
+	// Failures in the key's batches do not count, because a busy key would otherwise use up its tries in seconds.
+	// In a log, the failure that made the view skip an entry counts as that entry's first try. Set a small number,
+	// such as 5.
 	//
 	// Default 0: Age alone decides.
 	Tries int
 
-	// Age is how long ago the first failure must have happened. Set it to the time that you need to fix
-	// a view, such as an hour. A fix within that time takes effect without a call of the store's
+	// Age is how much time must pass after the first failure before a record is parked. Set it to the time that you
+	// need to fix a view, such as an hour. A fix within that time takes effect without a call of the store's
 	// Unpark.
 	//
 	// Default 0: Tries alone decides.
 	Age time.Duration
 
-	// Counts reports whether a failure counts towards parking. Set it if the view of a record returns
-	// errors that do not say whether they are permanent. Counts should return false for the errors of
-	// an outage, or an outage would park every pending key.
+	// Counts decides which failures count towards parking. Set it if your function that projects a record returns
+	// errors which do not say whether they are permanent. Return false for the errors of an outage, because an
+	// outage would otherwise park every pending key.
 	//
 	// A conflict with another write never counts, and neither does the end of the context. If several
 	// rows of a record have failed, the visit counts only if each of their errors counts.
@@ -109,14 +110,14 @@ type parking[R any, K comparable, S any] struct {
 	lag func(env R, ctx context.Context) (backends.Lag, error)
 }
 
-// Parking returns a copy of w that can park records: see [Park]. A sweeper counts failures in the
-// record itself, so that all processes share the count. Parking takes three functions for that:
+// Parking returns a copy of w that can park records: see [Park]. A sweeper stores the number of failures in the
+// record, so that all processes share the count. Parking takes three functions for that:
 //
-//   - refusal returns the failures that are stored in a record.
-//   - refuse stores the failures in the record.
-//   - lag asks the store how many records are parked.
+//   - The first returns what a record holds about its failures, as a [backends.Refusal].
+//   - The second stores a new Refusal in the record.
+//   - The third asks the store how many records are parked.
 //
-// [backends.Parker] describes refuse and lag. The bundled stores have both as methods:
+// [backends.Parker] describes the last two. The bundled stores have both as methods:
 //
 //	write = write.Parking(backends.Record[Account].Refusal, Store.Refuse, Store.Lag)
 //

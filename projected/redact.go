@@ -13,8 +13,8 @@ import (
 // reach a log or another caller. Redact recognizes such messages of pgx, lib/pq, database/sql, MySQL
 // and MongoDB writes. It keeps all other text, including any values that your own code has put there.
 //
-// This package redacts a view's error before it stores or logs it. Use Redact for errors that you log
-// yourself, and for stored causes that may not have been redacted.
+// This package redacts a view's error before it stores or logs it. Use Redact for errors that you log yourself, and for
+// any error text from the store that other code may have written.
 func Redact(text string) string { return redact.Text(text) }
 
 // maxCauseBytes is how much of the text of a view's error is stored.

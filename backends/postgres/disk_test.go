@@ -22,12 +22,7 @@ func TestDiskFull(t *testing.T) {
 	if testing.Short() {
 		t.Skip("kills a server")
 	}
-	dir := t.TempDir()
-	disk, err := mishap.DiskFor(t, dir)
-	if err != nil {
-		t.Skip(err)
-	}
-	letIn(t, dir)
+	disk := smallDisk(t)
 	own, err := pgserver.StartIn(disk.Dir)
 	if err != nil {
 		t.Fatal(err)
@@ -70,6 +65,19 @@ func TestDiskFull(t *testing.T) {
 	pool.Reset()
 	w.writeUntilOne(t, "succeeds", func(err error) bool { return err == nil })
 	w.check(t)
+}
+
+// smallDisk mounts a disk that a server can reach, or skips the test if this machine cannot.
+func smallDisk(t *testing.T) *mishap.Disk {
+	t.Helper()
+	dir := t.TempDir()
+	disk, err := mishap.DiskFor(t, dir)
+	if err != nil {
+		t.Skip(err)
+	}
+
+	letIn(t, dir)
+	return disk
 }
 
 // diary writes records of 100 kB, each once, and remembers the errors.

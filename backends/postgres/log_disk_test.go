@@ -8,7 +8,6 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
-	"github.com/goferry/goferry/internal/testenv/mishap"
 	"github.com/goferry/goferry/internal/testenv/pgserver"
 )
 
@@ -18,12 +17,7 @@ func TestLogsOnAFullDisk(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server")
 	}
-	dir := t.TempDir()
-	disk, err := mishap.DiskFor(t, dir)
-	if err != nil {
-		t.Skip(err)
-	}
-	letIn(t, dir)
+	disk := smallDisk(t)
 	assert.Must(t, os.Chmod(disk.Dir, 0o777))
 
 	own := assert.Value(pgserver.Start())

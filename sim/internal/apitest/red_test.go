@@ -14,7 +14,7 @@ import (
 const unable = "this machine cannot"
 
 // elsewhere runs one part of a test, or all of it, in another process, with a variable in its
-// environment.
+// environment. The pictures of its failures go to a directory that is removed afterwards.
 func elsewhere(t *testing.T, test, part, variable string) (said string, err error) {
 	t.Helper()
 	run := "-test.run=^" + test + "$"
@@ -22,7 +22,7 @@ func elsewhere(t *testing.T, test, part, variable string) (said string, err erro
 		run += "/^" + part + "$"
 	}
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", run)
-	cmd.Env = append(os.Environ(), variable)
+	cmd.Env = append(os.Environ(), variable, "TMPDIR="+t.TempDir())
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

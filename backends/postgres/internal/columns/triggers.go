@@ -21,8 +21,9 @@ func (l *Layout) hasNoNewTrigger() string {
 	return "NOT EXISTS (" + insertTriggersOf + l.regclass() + ")"
 }
 
-// CheckPartitions returns a query that fails like unchanged if a partitioned table has got its first trigger, or "" if none is needed. It must follow the
-// insert, which locks a partition only when a row gets there, and so after its snapshot. It locks no table itself.
+// CheckPartitions returns a query that fails like unchanged if a partitioned table has got its first trigger, or "" if
+// none is needed. It must follow the insert, which locks a partition only when a row gets there, and so after its
+// snapshot. It locks no table itself.
 func (l *Layout) CheckPartitions() string {
 	if l.hasTriggers || !l.isPartitioned {
 		return ""
