@@ -24,9 +24,9 @@ type Observer struct {
 	// before the callers get their answers. ctx is the context that BatchStarted returned. err is the
 	// batch's error, which is an [InputErrors] if only some inputs have failed.
 	//
-	// To recognize a timeout, use errors.Is(err, context.DeadlineExceeded). If the whole batch fails after its
-	// context has ended, err matches the context's error, even if the store's own error does not. That does not
-	// apply to a permanent error, which the hook gets unchanged.
+	// To recognize a timeout, use errors.Is(err, context.DeadlineExceeded). That works whatever the store's client
+	// returns for a timeout. If the whole batch fails after its context has ended, the ferry adds the context's
+	// error to err. That does not apply to a permanent error, which the hook gets unchanged.
 	BatchEnded func(ctx context.Context, b Batch, err error)
 
 	// Overdue is called if Config.BatchTimeout or Close has ended a batch's context, and the batch function does
@@ -74,7 +74,7 @@ type Batch struct {
 
 	// Throttled is the number of attempts that the store refused for the time being, because it was throttling,
 	// busy or down. An attempt counts if its error is a [failure.RetryAfter] or a [failure.NotWritten], unless
-	// that error is permanent or reports a conflict with another writer.
+	// that error is permanent, is a timeout, or reports a conflict with another writer.
 	//
 	// The count covers the batch's final error, each error that package schedule has retried within the
 	// batch, and each request that throttle.Retry has resent.

@@ -28,8 +28,8 @@ var awaitBackoff = schedule.Exponential(20*time.Millisecond).Capped(2*time.Secon
 // Unknown does not prove that the input was never applied. Its commit may still be under way. Or the
 // record may keep only its latest IDs, and have forgotten this ID.
 //
-// If Call has reported the status Committed for an input, and Await now returns Unknown, the record has
-// forgotten the ID. Do not resend that input, because it would be applied a second time.
+// If the step has accepted an input, and Await later returns Unknown without an error, the record has forgotten
+// the ID. Do not resend that input, because it would be applied a second time.
 //
 // Await reads the store at intervals that grow to two seconds. It also reads at once each time that
 // this process finishes a projection of the key. It retries a failed read. Await returns an error only

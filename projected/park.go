@@ -11,7 +11,7 @@ import (
 )
 
 // ErrParked means that a sweeper has given up on a record, or on an entry of a log, and that sweepers no longer
-// retry it: see [Park]. The sweeper passes ErrParked to its OnVisit.
+// retry it: see [Park]. The sweeper's OnVisit gets ErrParked once, after the visit that has given up.
 var ErrParked = failure.New("projected: the key is parked: fix the view, then unpark it")
 
 // Park says when a [Sweeper] gives up on a projection that can never succeed.
@@ -31,7 +31,7 @@ var ErrParked = failure.New("projected: the key is parked: fix the view, then un
 // A new commit to a parked record unparks it too. The record keeps its count of failures, so the next
 // failed visit parks it again. A successful projection resets the count.
 //
-// A pipeline from [WholeRecord] or [New] parks a record as a whole, and only if you have prepared the pipeline with
+// A pipeline that stores records parks a record as a whole, and only if you have prepared the pipeline with
 // [ProjectedWrite.Parking]. A pipeline on logs parks single entries, and only entries that the view has skipped:
 // see [Tail]. An entry that blocks the later entries of its key is never parked, and a [StateView] parks nothing.
 //

@@ -14,6 +14,8 @@ import (
 // Between two runs it sleeps. Inside a ferry's batch function, that keeps the batch's slot from other
 // keys, so use [RetryFailures] there.
 //
+// The error describes the last run, and says nothing about what earlier runs may have written.
+//
 // It asks s after each failure. It does not run op again after an error that is permanent, and
 // waits at least as long as an error asks for: see the failure package.
 //

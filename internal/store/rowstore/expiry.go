@@ -34,7 +34,8 @@ type Surveyor interface {
 
 // FirstPager is a [Surveyor] that reads the first pages of many keys in one request.
 //
-// It is not a limit on OldestRows, because a store without such a request is faster if it reads its keys concurrently.
+// It is an interface of its own, and not a parameter of OldestRows, because a store without such a request is faster if
+// it reads its keys concurrently.
 type FirstPager interface {
 	// FirstPages is OldestRows for up to limit rows of each key. Those of one key are from the same moment.
 	FirstPages(ctx context.Context, keys []string, limit, maxBody int) ([]Row, error)
