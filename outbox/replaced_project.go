@@ -9,15 +9,11 @@ import (
 	"github.com/goferry/goferry/projected"
 )
 
-// projectFunc is the type of the Project of a [Pipeline].
-type projectFunc[S, Row any] func(Table[Row], context.Context, string, Record[S, Row]) (projected.Projection[string], error)
-
 // noticeReplacedProject returns what Provide does for a pipeline whose own Project is original. A user's Project may keep
-// a second view, so no row may reach the table without it. One write has no projection, and is therefore refused. With two
-// writes, the commit is told of the user's Project, because a commit projects a record that is full.
-func noticeReplacedProject[S, I, Row any](original projectFunc[S, Row]) landed.OnProvide[Table[Row]] {
+// a second view, so no row may reach the table without it. One write has no projection, and is therefore refused.
+func noticeReplacedProject[S, I, Row any](original any) landed.OnProvide[Table[Row]] {
 	return func(table Table[Row], provided any) error {
-		write, _ := provided.(*Pipeline[S, I, Row])
+		write := provided.(*Pipeline[S, I, Row])
 		if reflect.ValueOf(write.Project).Pointer() == reflect.ValueOf(original).Pointer() {
 			return nil
 		}
@@ -25,33 +21,34 @@ func noticeReplacedProject[S, I, Row any](original projectFunc[S, Row]) landed.O
 			return replacedProjectError(can.hasConstraints)
 		}
 
-		commit, replaced := write.Fold.Write, write.Project
-		write.Fold.Write = func(table Table[Row], ctx context.Context, key string, read, next Record[S, Row]) (Record[S, Row], error) {
-			read.replacedProject = replaced
-			return commit(table, ctx, key, read, next)
-		}
+		makeRoomByResuming(write, table)
 		return nil
 	}
 }
 
-// projectFull projects a record that a commit has read, with the user's Project if there is one.
-func (p *pipeline[S, I, Row]) projectFull(
-	table Table[Row], ctx context.Context, key string, full *Record[S, Row],
-) (projected.Projection[string], error) {
-	if full.replacedProject == nil {
-		return p.project(table, ctx, key, *full)
-	}
+// makeRoomByResuming changes write so that a commit does not project a full record by itself. Resume does that instead, after
+// the commit has returned, so the user's Project gets the same record and the same retries as anywhere else.
+func makeRoomByResuming[S, I, Row any](write *Pipeline[S, I, Row], table Table[Row]) {
+	landed.SetOnProvide(&write.Fold, nil)
+	commit, resume := write.Fold.Write, write.Provide(table).Resume
 
-	// The user's view must show nothing that a failover can lose, or that the step has changed in place since the read.
-	if err := full.confirmations.Wait(ctx); err != nil {
-		return nil, err
-	}
-	stored := *full
-	if stored.origin != nil {
-		stored = p.rewound(stored)
-	}
+	write.Fold.Write = func(table Table[Row], ctx context.Context, key string, read, next Record[S, Row]) (Record[S, Row], error) {
+		read.staysFull = true
+		stored, err := commit(table, ctx, key, read, next)
 
-	return full.replacedProject(table, ctx, key, stored)
+		full, isFull := errors.AsType[*fullError](err)
+		if !isFull || !full.untried {
+			return stored, err
+		}
+
+		var resumeErr error
+		full = projectFull(ctx, read.outbox.ids(), full.limit, func() (failed projected.Projection[string], _ error) {
+			failed, resumeErr = resume(ctx, key)
+			return failed, resumeErr
+		})
+		full.stuck = full.stuck || resumeErr != nil // Resume has used up its own retries.
+		return stored, full
+	}
 }
 
 // replacedProjectError says what to do instead. A table of postgres.OpenTable, which has constraints, cannot be wrapped.

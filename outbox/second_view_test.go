@@ -7,9 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
+	"github.com/goferry/goferry/schedule"
 )
 
 // These tests keep a second view beside an outbox, in the two ways that the documentation describes.
@@ -19,6 +21,7 @@ type index struct {
 	mu      sync.Mutex
 	isDown  bool
 	account Account
+	writes  int // those that were tried
 	ids     map[string]bool
 }
 
@@ -26,6 +29,7 @@ func (i *index) use(change func()) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 
+	i.writes++
 	if i.isDown {
 		return errDown
 	}
@@ -131,8 +135,40 @@ func TestABatchMakesRoomThroughAReplacedProject(t *testing.T) {
 		l.mustCall(payments(0, 2)...)
 
 		view.comeBack()
+		view.writes = 0
+
 		assert.Equal(t, l.mustCall(payments(2, 3)...)[0].Status, projected.Projected)
 		assert.Equal(t, view.account, Account{Entries: 3, Cents: 3})
+		assert.Equal(t, view.writes, 2) // One has made room.
+	})
+}
+
+func TestRetryLimitsTheAttemptsToMakeRoomThroughAReplacedProject(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		view := &index{isDown: true}
+		l := newLedger(t, newTable(), outbox.Config{MaxRows: 2}).withIndex(view)
+		l.write.Retry = schedule.Recurs(0)
+		l.mustCall(payments(0, 2)...)
+
+		view.writes = 0
+
+		assert.ErrorIs(t, assert.Err(l.call(payments(2, 3)...)), outbox.ErrFull)
+		assert.Equal(t, view.writes, 1)
+	})
+}
+
+func TestAPanicOfAReplacedProjectLeavesTheRecordFull(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		l := newLedger(t, newTable(), outbox.Config{MaxRows: 2})
+		l.write.Project = func(outbox.Table[Receipt], context.Context, string, outbox.Record[Account, Receipt]) (map[string]error, error) {
+			panic("a bug in the view")
+		}
+		l.mustCall(payments(0, 2)...)
+
+		_, err := l.call(payments(2, 3)...)
+		assert.ErrorIs(t, err, outbox.ErrFull)
+		assert.Equal(t, failure.IsNotWritten(err), true)
+		assert.Equal(t, failure.IsPermanent(err), false)
 	})
 }
 
