@@ -73,8 +73,8 @@ type Batch struct {
 	Abandoned int
 
 	// Throttled is the number of attempts that the store refused for the time being, because it was throttling,
-	// busy or down. An attempt counts if its error is a [failure.RetryAfter] or a [failure.NotWritten], unless
-	// that error is permanent, is a timeout, or reports a conflict with another writer.
+	// busy or down. The ferry recognizes such an attempt by its error, which implements [failure.RetryAfter] or
+	// [failure.NotWritten]. Permanent errors, timeouts and conflicts with other writers do not count.
 	//
 	// The count covers the batch's final error, each error that package schedule has retried within the
 	// batch, and each request that throttle.Retry has resent.
