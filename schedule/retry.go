@@ -16,7 +16,7 @@ import (
 //
 // The error describes the last run, and says nothing about what earlier runs may have written.
 //
-// It asks s after each failure. It does not run op again after an error that is permanent, and
+// Retry asks s after each failure. It does not run op again after an error that is permanent, and
 // waits at least as long as an error asks for: see the failure package.
 //
 // Once ctx has ended there is no further run. If the last run succeeded, its result is returned all
