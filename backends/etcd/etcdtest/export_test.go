@@ -61,6 +61,10 @@ func (c *Cluster) AddLearner(ctx context.Context, admin *clientv3.Client) (endpo
 // Applied returns the index of the last log entry that a node has applied.
 func (c *Cluster) Applied(node int) uint64 { return c.nodes[node].Server.AppliedIndex() }
 
+// Committed returns the index of the last log entry that a node knows to be committed. Unlike Applied, it includes a
+// request before the node answers that request.
+func (c *Cluster) Committed(node int) uint64 { return c.nodes[node].Server.CommittedIndex() }
+
 // Detach makes a follower miss all messages of the other nodes until attach is called. Both ends are cut, because a node
 // still takes the single requests that the others send until their streams to it are open.
 func (c *Cluster) Detach(node int) (attach func()) {
