@@ -209,6 +209,8 @@ func rateOfAPool(t *testing.T, config outbox.Config, lanes ferry.Config, measure
 	for worker := range 300 {
 		workers.Go(func() {
 			for n := 0; !stopped.Load(); n++ {
+				time.Sleep(time.Duration(1 + worker)) // Without this, Go's scheduler decides who catches a batch that is just starting.
+
 				_, err := wallets.Submit(t.Context(), Payment{ID: fmt.Sprint(worker, "/", n), Cents: 1})
 				assert.NoError(t, err)
 				answered.Add(1)
