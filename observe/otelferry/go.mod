@@ -4,7 +4,7 @@ module github.com/goferry/goferry/observe/otelferry
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270110062310-6c8d52921cc3
+	github.com/goferry/goferry v0.0.0-20270110074019-d5c0774c64a9
 	go.opentelemetry.io/otel v1.47.0
 	go.opentelemetry.io/otel/metric v1.47.0
 	go.opentelemetry.io/otel/trace v1.47.0
