@@ -27,8 +27,8 @@ const (
 //
 // A process that crashes between two requests can leave an object with rows that have since been deleted or expired. Clean
 // erases those. A deleted key also leaves a small object with its name. Clean removes that after an hour, but only on a server
-// that obeys the condition of a DELETE, as S3 does. In a versioned bucket, it erases the older versions of each key that has
-// been deleted, even if the key has been written again.
+// that obeys the condition of a DELETE, as S3 does. It leaves the older versions in a versioned bucket, so give that a
+// lifecycle rule.
 //
 // It is safe to interrupt Clean, and to run it in several processes, beside the writers. It lists all objects of the store,
 // and reads each key. If a key is damaged or protected, the others go on, and the error names the first few.
@@ -46,7 +46,6 @@ func (d *DB) Clean(ctx context.Context) (removed int, err error) {
 // cleaning is one call of [DB.Clean].
 type cleaning struct {
 	obeysConditions func() (bool, error)
-	versioned       bool // written once, before any key is visited
 
 	mu       sync.Mutex
 	removed  int     // guarded by mu
@@ -63,7 +62,7 @@ func (c *cleaning) note(removed int, err error) error {
 
 	c.removed += removed
 
-	// A denial may concern only the versions that an object lock protects.
+	// A policy may protect only some objects.
 	concernsOneKey := bucket.IsUnreadable(err) || bucket.IsDenied(err)
 	if !concernsOneKey {
 		return err
@@ -76,11 +75,6 @@ func (c *cleaning) note(removed int, err error) error {
 
 func (c *cleaning) run(ctx context.Context, d *DB) error {
 	kinds, err := d.kindsWithObjects(ctx)
-	if err != nil {
-		return err
-	}
-
-	c.versioned, err = d.bucket.IsVersioned(ctx, format.DeclarationName)
 	if err != nil {
 		return err
 	}
@@ -134,13 +128,6 @@ func (c *cleaning) cleanHead(ctx context.Context, o objects) (removed int, err e
 		}
 	}
 
-	// The history goes before the head, because only the head leads a later Clean to it.
-	versioned := c.versioned || object.HasVersionID
-	if versioned && h.WasDeleted {
-		if err := o.eraseHistory(ctx); err != nil {
-			return 0, err
-		}
-	}
 	if !h.IsEmpty() || object.Age <= emptyHeadsStay {
 		return 0, nil
 	}
@@ -156,8 +143,6 @@ func (c *cleaning) cleanHead(ctx context.Context, o objects) (removed int, err e
 		return 0, nil
 	case err != nil:
 		return 0, err
-	case versioned:
-		return 1, o.bucket.EraseHistory(ctx, o.names.Head())
 	}
 	return 1, nil
 }

@@ -170,30 +170,3 @@ func (o objects) moveBeyond(ctx context.Context, origin format.Origin) error {
 	})
 	return err
 }
-
-// eraseDeleted erases what a deleted key has had: its parts and, in a versioned bucket, the history of its objects.
-func (o objects) eraseDeleted(ctx context.Context) error {
-	if err := o.collectParts(ctx); err != nil {
-		return err
-	}
-
-	versioned, err := o.bucket.IsVersioned(ctx, o.names.Head())
-	if err != nil || !versioned {
-		return err
-	}
-	return o.eraseHistory(ctx)
-}
-
-func (o objects) eraseHistory(ctx context.Context) error {
-	for _, name := range []string{o.names.Parts(), o.names.Markers(), o.names.Head()} {
-		err := o.bucket.EraseHistory(ctx, name)
-		if bucket.IsDenied(err) {
-			return bucket.Refused(fmt.Errorf("the bucket is versioned, and erasing older versions needs s3:GetBucketVersioning, "+
-				"s3:ListBucketVersions and s3:DeleteObjectVersion: %w", causeOf(err)))
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -1,7 +1,6 @@
 package s3_test
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -231,131 +230,40 @@ func TestCleanSparesAKeyThatIsCreatedAgain(t *testing.T) {
 	})
 }
 
-func TestErasureInABucket_WithVersions(t *testing.T) {
-	for name, atDeletion := range map[string]fakebucket.Versioning{"enabled": fakebucket.Enabled, "suspended": fakebucket.Suspended} {
-		assert.RunInBubble(t, name, func(t *testing.T) {
-			bucket := newInstantFake()
-			bucket.SetVersioning(fakebucket.Enabled)
-			ctx, engine := t.Context(), kindOn(bucket.Do, fewRows)
-
-			fill(t, engine, "secret", 20, 1)
-			for fence, n := fenceOf(t, engine, "k"), 0; n < 1100; n++ { // A page has 1,000 versions.
-				fence = assert.Value(engine.Commit(ctx, "k", fence, record("secret"))).Fence
-			}
-			for _, body := range []string{"older", "newer"} {
-				assert.Value(engine.Commit(ctx, "k2", fenceOf(t, engine, "k2"), record(body)))
-			}
-
-			bucket.SetVersioning(atDeletion)
-			assert.Must(t, engine.Delete(ctx, "k", fenceOf(t, engine, "k")))
-			assert.EqualSlices(t, holding(bucket, "secret"), nil)
-			assert.Equal(t, fenceOf(t, engine, "k"), 0)
-
-			time.Sleep(2 * time.Hour)
-			assert.Equal(t, clean(t, bucket), 1)
-			assert.Equal(t, fenceOf(t, engine, "k"), 0)
-			assert.Equal(t, len(holding(bucket, "older")), 1)
-			if atDeletion == fakebucket.Enabled {
-				assert.EqualSlices(t, holding(bucket, "/test/"), []string{"goferry/kinds/test/heads/k2"})
-			}
-		})
-	}
-}
-
-func TestDeleteDoesNotClaimAnErasureThatItMayNotMake(t *testing.T) {
-	t.Parallel()
-
-	refusals := map[string]func(*http.Request) bool{
-		"listing":  func(r *http.Request) bool { return r.URL.Query().Has("versions") },
-		"deleting": func(*http.Request) bool { return false },
-		"asking":   func(r *http.Request) bool { return strings.Contains(r.URL.RawQuery, "version") },
-	}
-	for _, isRefused := range refusals {
-		bucket := newInstantFake()
+func TestErasureInABucket_LeavesOlderVersionsToTheirRule(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		bucket := newFake()
 		bucket.SetVersioning(fakebucket.Enabled)
-		bucket.SetFaults(fakebucket.Faults{KeepsVersions: true})
-		limited := process(func(r *http.Request) (*http.Response, error) {
-			if isRefused(r) {
-				return denied()
-			}
-			return bucket.Do(r)
-		}, everyWrite)
+		engine := kindOn(bucket.Do, everyWrite)
 
-		engine := limited.Kind("test").(outboxtest.ThroughEngine)
 		fill(t, engine, "secret", 3, 1)
+		assert.Must(t, engine.Delete(t.Context(), "k", fenceOf(t, engine, "k")))
+		time.Sleep(2 * time.Hour)
+		assert.Equal(t, clean(t, bucket), 1)
 
-		err := engine.Delete(t.Context(), "k", fenceOf(t, engine, "k"))
-		assert.ErrorIs(t, err, backends.ErrUnknown)
-		assert.Contains(t, fmt.Sprint(err), "the key is deleted", "Clean", "s3:DeleteObjectVersion")
-		assert.Equal(t, fenceOf(t, engine, "k"), 0)
-		assert.ErrorContains(t, assert.Err(limited.Clean(t.Context())), "s3:DeleteObjectVersion")
+		assert.Equal(t, len(holding(bucket, "secret")), 3)
+		for name := range bucket.Objects() {
+			assert.NotContains(t, name, "/kinds/")
+		}
 
 		fill(t, engine, "again", 2, 1)
-		bucket.SetFaults(fakebucket.Faults{})
-		clean(t, bucket)
-		assert.EqualSlices(t, holding(bucket, "secret"), nil)
 		assert.Equal(t, len(assert.Value(engine.Rows(t.Context(), "k"))), 2)
-	}
+	})
 }
 
-func TestDeleteNeedsNoPermissionOnVersionsIfThereAreNone(t *testing.T) {
+func TestAKeyIsDeletedAndWrittenAgainInAVersionedBucket(t *testing.T) {
 	t.Parallel()
-	bucket := newInstantFake()
-	engine := kindOn(func(r *http.Request) (*http.Response, error) {
-		if strings.Contains(r.URL.RawQuery, "version") {
-			return denied()
-		}
-		return bucket.Do(r)
-	}, everyWrite)
-
-	fill(t, engine, "secret", 3, 1)
-	assert.NoError(t, engine.Delete(t.Context(), "k", fenceOf(t, engine, "k")))
-	assert.EqualSlices(t, holding(bucket, "secret"), nil)
-}
-
-// While versioning is suspended, each write takes the ID of the version from before versioning.
-func TestCleanDoesNotEraseAnIDThatAWriterCanTake(t *testing.T) {
-	t.Parallel()
-	bucket := newInstantFake()
-	engine := kindOn(bucket.Do, realSize)
-	fill(t, engine, "secret", 1, 1)
-
-	bucket.SetVersioning(fakebucket.Enabled)
-	crashing := kindOn(crashingAt(bucket, 3), realSize)
-	assert.ErrorContains(t, crashing.Delete(t.Context(), "k", fenceOf(t, crashing, "k")), "the key is deleted")
-
-	bucket.SetVersioning(fakebucket.Suspended)
-	erasesVersion := func(r *http.Request) bool { return r.URL.Query().Has("delete") }
-	cleaner := process(before(bucket, erasesVersion, func() { t.Error("a version was erased") }), realSize)
-	assert.ErrorContains(t, assert.Err(cleaner.Clean(t.Context())), "only while versioning is enabled")
-
-	bucket.SetVersioning(fakebucket.Enabled)
-	clean(t, bucket)
-	assert.EqualSlices(t, holding(bucket, "secret"), nil)
-}
-
-func TestDeleteErasesTheVersionsOfARealServer(t *testing.T) {
-	t.Parallel()
-	ctx, client, config := t.Context(), serverClient(serverAddress(t)), newPrefix()
+	ctx, client := t.Context(), serverClient(serverAddress(t))
 
 	assert.Value(client.PutBucketVersioning(ctx, &sdk.PutBucketVersioningInput{
 		Bucket:                  aws.String(versionedBucket),
 		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
 	}))
-	versions := func() int {
-		request := &sdk.ListObjectVersionsInput{Bucket: aws.String(versionedBucket), Prefix: aws.String(config.Prefix + "/kinds/")}
-		page := assert.Value(client.ListObjectVersions(ctx, request))
-		return len(page.Versions) + len(page.DeleteMarkers)
-	}
 
-	db := assert.Value(s3.Open(ctx, client, versionedBucket, config)).WithSegmentsOf(everyWrite)
+	db := assert.Value(s3.Open(ctx, client, versionedBucket, newPrefix())).WithSegmentsOf(everyWrite)
 	engine := db.Kind("test").(outboxtest.ThroughEngine)
 	fill(t, engine, "secret", 5, 1)
-	commitTimes(t, engine, 150)
-	assert.Equal(t, versions(), 160)
-
 	assert.Must(t, engine.Delete(ctx, "k", fenceOf(t, engine, "k")))
-	assert.Equal(t, versions(), 1)
 
 	fill(t, engine, "again", 3, 1)
 	assert.Equal(t, assert.Value(db.Clean(ctx)), 0)

@@ -150,13 +150,14 @@ func (e engine) PutView(ctx context.Context, key string, fence backends.Fence, v
 // Delete implements [durable.Engine].
 //
 // It leaves an empty head, which [DB.Clean] removes later. A server may ignore the condition of a DELETE, and a delayed
-// one would then destroy the key's next record.
+// one would then destroy the key's next record. A versioned bucket keeps the older versions until its lifecycle rule
+// removes them.
 func (e engine) Delete(ctx context.Context, key string, fence backends.Fence) error {
 	o := e.of(key)
 
 	_, err := o.update(ctx, atFence(fence, func(d *draft) error {
 		d.Head = format.Head{Header: format.Header{
-			Life: d.Life, Version: d.Version, Stamps: d.Stamps, WasDeleted: true,
+			Life: d.Life, Version: d.Version, Stamps: d.Stamps,
 			Last: d.Last, Gone: d.Gone.With(format.Span{1, d.Last}),
 		}}
 		return nil
@@ -165,7 +166,7 @@ func (e engine) Delete(ctx context.Context, key string, fence backends.Fence) er
 		return err
 	}
 
-	return notErased("the key is deleted", o.eraseDeleted(ctx))
+	return notErased("the key is deleted", o.collectParts(ctx))
 }
 
 // atFence returns change for a record that exists and has this fence. It conflicts on any other.

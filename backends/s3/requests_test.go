@@ -58,7 +58,7 @@ func TestRequestsOfEachOperation(t *testing.T) {
 		})
 
 		fence := fenceOf(t, engine, "k")
-		takes("Delete", counts{Get: 2, Put: 1, List: 1, Delete: 1}, func() { assert.Must(t, engine.Delete(ctx, "k", fence)) })
+		takes("Delete", counts{Get: 1, Put: 1, List: 1, Delete: 1}, func() { assert.Must(t, engine.Delete(ctx, "k", fence)) })
 	})
 }
 

@@ -36,8 +36,6 @@ type Faults struct {
 	PutsPerSecond float64 // A quota for all PUTs, with a burst of one second. The others get SlowDown.
 	OncePerSecond bool    // An object takes one PUT a second, as on R2. The others get 429.
 
-	KeepsVersions bool // Each version that a request names is denied, in a reply with the status 200.
-
 	IgnoresIfMatch         bool
 	IgnoresIfNoneMatch     bool
 	IgnoresIfMatchOfDelete bool
@@ -115,7 +113,7 @@ func (b *Bucket) Do(r *http.Request) (*http.Response, error) {
 	}
 
 	var reply *http.Response
-	b.locked(func() { reply = b.arrive(r, body) })
+	b.locked(func() { reply = b.arrive(r) })
 
 	if reply == nil {
 		_ = b.pause(context.WithoutCancel(r.Context()), b.latency.Write-b.latency.Read, len(body))
@@ -152,7 +150,7 @@ func (b *Bucket) pause(ctx context.Context, mean time.Duration, size int) error 
 }
 
 // arrive returns nil for a PUT whose upload may begin. The caller holds mu.
-func (b *Bucket) arrive(r *http.Request, body []byte) *http.Response {
+func (b *Bucket) arrive(r *http.Request) *http.Response {
 	if throttle := b.throttle(r); throttle != nil {
 		b.counts.Throttled++
 		return throttle
@@ -168,21 +166,12 @@ func (b *Bucket) arrive(r *http.Request, body []byte) *http.Response {
 	case r.Method == http.MethodDelete:
 		b.counts.Delete++
 		return b.delete(r)
-	case query.Has("delete"):
-		b.counts.Delete++
-		return b.deleteVersions(body)
 	case name != "":
 		b.counts.Get++
 		return b.get(r)
 	case query.Has("lifecycle"):
 		b.counts.Get++
 		return b.showLifecycle()
-	case query.Has("versioning"):
-		b.counts.Get++
-		return b.showVersioning()
-	case query.Has("versions"):
-		b.counts.List++
-		return b.listVersions(query)
 	}
 
 	b.counts.List++

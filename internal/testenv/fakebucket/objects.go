@@ -2,7 +2,6 @@ package fakebucket
 
 import (
 	"crypto/md5"
-	"encoding/xml"
 	"fmt"
 	"net/http"
 	"slices"
@@ -17,7 +16,6 @@ type Versioning int
 const (
 	Unversioned Versioning = iota
 	Enabled
-	Suspended
 )
 
 // SetVersioning applies to later writes.
@@ -86,11 +84,6 @@ func (b *Bucket) Restore(objects map[string][]byte) {
 
 // The callers of the methods below hold mu.
 
-func (b *Bucket) showVersioning() *http.Response {
-	status := map[Versioning]string{Enabled: "<Status>Enabled</Status>", Suspended: "<Status>Suspended</Status>"}[b.versioning]
-	return reply(http.StatusOK, []byte("<VersioningConfiguration>"+status+"</VersioningConfiguration>"))
-}
-
 func (b *Bucket) get(r *http.Request) *http.Response {
 	current, exists := b.objects[NameOf(r)].current()
 	switch {
@@ -103,9 +96,6 @@ func (b *Bucket) get(r *http.Request) *http.Response {
 	found := reply(http.StatusOK, current.body)
 	found.Header.Set("ETag", current.etag)
 	found.Header.Set("Last-Modified", current.writtenAt.UTC().Format(http.TimeFormat))
-	if current.id != nullVersion { // As MinIO does.
-		found.Header.Set("X-Amz-Version-Id", current.id)
-	}
 	return found
 }
 
@@ -151,33 +141,6 @@ func (b *Bucket) delete(r *http.Request) *http.Response {
 		b.add(NameOf(r), version{id: nullVersion, isMarker: true})
 	}
 	return reply(http.StatusNoContent, nil)
-}
-
-func (b *Bucket) deleteVersions(body []byte) *http.Response {
-	type named struct {
-		Key  string
-		ID   string `xml:"VersionId"`
-		Code string `xml:",omitempty"`
-	}
-
-	var request struct{ Object []named }
-	if err := xml.Unmarshal(body, &request); err != nil {
-		return Refusal(http.StatusBadRequest, "MalformedXML")
-	}
-
-	var result struct {
-		XMLName        xml.Name `xml:"DeleteResult"`
-		Deleted, Error []named
-	}
-	for _, v := range request.Object {
-		if b.faults.KeepsVersions {
-			result.Error = append(result.Error, named{v.Key, v.ID, "AccessDenied"})
-		} else {
-			b.remove(v.Key, v.ID)
-			result.Deleted = append(result.Deleted, v)
-		}
-	}
-	return xmlReply(result)
 }
 
 func (b *Bucket) add(name string, v version) {

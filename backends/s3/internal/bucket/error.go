@@ -40,7 +40,7 @@ func IsFalseCondition(err error) bool {
 }
 
 // IsDenied reports whether the role lacks a permission, or the bucket protects an object.
-func IsDenied(err error) bool { return Status(err) == http.StatusForbidden || errors.Is(err, ErrKept) }
+func IsDenied(err error) bool { return Status(err) == http.StatusForbidden }
 
 // isDefinite reports whether the server has turned a request down. Any other failure may follow its effect, or precede it.
 func isDefinite(err error) bool {

@@ -26,8 +26,6 @@ type Object struct {
 	Age time.Duration
 	// Expires says that a lifecycle rule will delete it.
 	Expires bool
-	// HasVersionID says that the bucket is versioned. It can be false there, for what was written while versioning was off.
-	HasVersionID bool
 }
 
 // ErrDamaged is the permanent cause if an object is not what the store has written.
@@ -98,12 +96,7 @@ func (b *Bucket) download(ctx context.Context, name, known string) (Object, []by
 		return Object{}, nil, err
 	}
 
-	object := Object{
-		ETag:         aws.ToString(reply.ETag),
-		Size:         len(text),
-		Expires:      expires(reply.Expiration),
-		HasVersionID: aws.ToString(reply.VersionId) != "",
-	}
+	object := Object{ETag: aws.ToString(reply.ETag), Size: len(text), Expires: expires(reply.Expiration)}
 	if object.ETag == "" {
 		return Object{}, nil, errNoETag
 	}

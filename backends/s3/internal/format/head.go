@@ -25,7 +25,7 @@ type Header struct {
 	// Stamps has a random text for each of the latest writes, the newest first and without a gap. It tells a writer
 	// whether its own has landed, and keeps an ETag from coming back.
 	Stamps []string `json:"stamps"`
-	// WasDeleted says that the key has had a record that was deleted. A versioned bucket may still have copies of that.
+	// WasDeleted is no longer set, and decides nothing. Stored heads have it, and decoding refuses an unknown field.
 	WasDeleted bool `json:"wasDeleted,omitzero"`
 	// Fence is random, and changes only with the record. It is zero if the key has none.
 	Fence backends.Fence `json:"fence,string,omitzero"`
