@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/goferry/goferry/backends"
@@ -272,6 +273,30 @@ func TestCleanRestoresAMissingMarker(t *testing.T) {
 
 	clean(t, bucket)
 	assert.Equal(t, assert.Value(engine.Lag(t.Context())).Pending, 1)
+}
+
+// S3 can call an object absent just after versioning is enabled.
+func TestAFalseAbsenceOfAHeadRemovesNothing(t *testing.T) {
+	t.Parallel()
+	ctx, bucket := t.Context(), newInstantFake()
+	engine := kindOn(bucket.Do, everyWrite)
+	ids := fill(t, engine, "id", 3, 1)
+	assert.Value(engine.Commit(ctx, "k", fenceOf(t, engine, "k"), durable.StoredRecord{Body: []byte("{}"), Behind: true}))
+
+	var reads atomic.Int64
+	db := process(func(r *http.Request) (*http.Response, error) {
+		if r.Method == http.MethodGet && strings.Contains(r.URL.Path, "/heads/") && reads.Add(1)%3 != 0 {
+			return fakebucket.Refusal(http.StatusNotFound, "NoSuchKey"), nil
+		}
+		return bucket.Do(r)
+	}, everyWrite)
+
+	assert.Value(db.Kind("test").Lag(ctx))
+	assert.Equal(t, assert.Value(db.Clean(ctx)), 0)
+
+	fresh := kindOn(bucket.Do, everyWrite)
+	assert.EqualSlices(t, assert.Value(fresh.Present(ctx, "k", ids)), ids)
+	assert.Equal(t, assert.Value(fresh.Lag(ctx)).Pending, 1)
 }
 
 func TestAPartUnderAnotherNameIsRefused(t *testing.T) {

@@ -126,6 +126,22 @@ func (o objects) collect(ctx context.Context, listed []format.Child) (removed in
 		return 0, err
 	}
 
+	// Only a write proves that a life has ended. S3 can call a head absent just after versioning is enabled, and all its
+	// parts would then seem dead.
+	isOfOtherLife := func(child format.Child) bool { return child.Origin.Life != h.Life }
+	if slices.ContainsFunc(listed, isOfOtherLife) {
+		written, err := o.update(ctx, func(*draft) error { return nil })
+		if err != nil {
+			return 0, err
+		}
+
+		h = written.head
+		needed, err = o.neededParts(ctx, h)
+		if err != nil {
+			return 0, err
+		}
+	}
+
 	var live []format.Part
 	var dead []string
 	var adoptable uint64 // The highest version of an unneeded object that a slow writer could still adopt.
@@ -137,7 +153,7 @@ func (o objects) collect(ctx context.Context, listed []format.Child) (removed in
 		case isNeeded:
 			live = append(live, part)
 		case child.ID == "" && child.Origin == h.marker():
-		case h.Outlives(child.Origin):
+		case isOfOtherLife(child) || h.Outlives(child.Origin):
 			dead = append(dead, o.names.Child(child))
 		default:
 			adoptable = max(adoptable, child.Origin.Version)
@@ -161,7 +177,7 @@ func (o objects) collect(ctx context.Context, listed []format.Child) (removed in
 // that origin must then store it again under another name. After a restore of the head, origin can be far ahead.
 func (o objects) moveBeyond(ctx context.Context, origin format.Origin) error {
 	_, err := o.update(ctx, func(d *draft) error {
-		if d.base.Outlives(origin) {
+		if d.Life != origin.Life || d.base.Outlives(origin) {
 			return errUnchanged
 		}
 

@@ -184,7 +184,7 @@ func (u *update) attempt(ctx context.Context) error {
 	}
 
 	if d.needsMarker && d.base.etag == "" {
-		// A marker is dead if its head is absent, so a new key first gets an empty one. Nothing depends on whether that lands.
+		// A marker has the life of its head, so a new key first gets an empty one. Nothing depends on whether that lands.
 		_, err := u.write(ctx, draftOn(d.base))
 		if err != nil {
 			return err

@@ -59,9 +59,9 @@ func (h *Head) Stamp() string {
 func (h *Head) IsEmpty() bool { return h.Fence == 0 && len(h.Tail) == 0 && len(h.Parts) == 0 }
 
 // Outlives reports whether h has replaced origin, or a successor of it. No write can then adopt an object with that
-// origin any more. h must have been read after the object was known to exist.
+// origin any more. That holds however old h is. Lives have no order, so it is false for another life.
 func (h *Head) Outlives(origin Origin) bool {
-	return h.Life != origin.Life || h.Version > origin.Version
+	return h.Life == origin.Life && h.Version > origin.Version
 }
 
 // SizeShowsRecord reports whether a head of so many bytes has a record. The padding makes the size odd if it does, and
