@@ -183,6 +183,8 @@ func TestStatusesOfAWrite(t *testing.T) {
 		"NotImplemented":             {http.StatusNotImplemented, backends.ErrRefused, false},
 		"PermanentRedirect":          {http.StatusMovedPermanently, backends.ErrRefused, false},
 		"RequestTimeout":             {http.StatusBadRequest, backends.ErrRefused, true},
+		"ExpiredToken":               {http.StatusBadRequest, backends.ErrRefused, true},
+		"RequestCanceled":            {499, backends.ErrUnknown, true},
 		"TooManyRequests":            {http.StatusTooManyRequests, backends.ErrRefused, true},
 		"ConditionalRequestConflict": {http.StatusConflict, backends.ErrUnknown, true},
 		"InternalError":              {http.StatusInternalServerError, backends.ErrUnknown, true},

@@ -42,7 +42,12 @@ func send[T any](ctx context.Context, b *Bucket, request func(context.Context) (
 	attempt := func(ctx context.Context) (T, error) {
 		ctx, cancel := context.WithTimeout(ctx, b.Timeout)
 		defer cancel()
-		return request(ctx)
+
+		result, err := request(ctx)
+		if needsNewSignature(err) { // Only once, so that a token which stays expired fails at once.
+			return request(ctx)
+		}
+		return result, err
 	}
 
 	return schedule.Retry(ctx, resends, func(ctx context.Context) (T, error) {

@@ -45,7 +45,17 @@ func IsDenied(err error) bool { return Status(err) == http.StatusForbidden }
 // isDefinite reports whether the server has turned a request down. Any other failure may follow its effect, or precede it.
 func isDefinite(err error) bool {
 	status := Status(err)
-	return status >= 300 && status < 500 && status != http.StatusRequestTimeout || status == http.StatusNotImplemented
+	isInterrupted := status == http.StatusRequestTimeout || status == statusInterrupted
+	return status >= 300 && status < 500 && !isInterrupted || status == http.StatusNotImplemented
+}
+
+// statusInterrupted is what a gateway answers if a connection has broken during the request.
+const statusInterrupted = 499
+
+// needsNewSignature reports whether the SDK learns from err to correct its clock, or to renew its token.
+func needsNewSignature(err error) bool {
+	code := codeOf(err)
+	return code == "RequestTimeTooSkewed" || code == "ExpiredToken"
 }
 
 func isTransient(err error) bool {
