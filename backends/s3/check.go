@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/s3/internal/bucket"
 	"github.com/goferry/goferry/backends/s3/internal/format"
 	"github.com/goferry/goferry/failure"
@@ -33,19 +35,19 @@ func (d *DB) check(ctx context.Context, existing bool) error {
 		return explainDenial(err, "s3:GetObject and s3:ListBucket")
 	}
 
-	rule, expires, err := d.bucket.ExpiringRule(ctx)
+	rules, err := d.bucket.Rules(ctx)
 	if err != nil {
 		return err
 	}
-	if expires {
-		return d.expiresError(fmt.Sprintf("the lifecycle rule %.64q", rule))
+	if rules.Expire {
+		return d.expiresError(fmt.Sprintf("the lifecycle rule %.64q", rules.ID))
 	}
 
 	declaration, err := d.declaration(ctx, existing)
 	if err != nil {
 		return err
 	}
-	if declaration.Expires {
+	if declaration.Expires && !rules.OnlyOlder {
 		return d.expiresError("a lifecycle rule")
 	}
 
@@ -54,6 +56,25 @@ func (d *DB) check(ctx context.Context, existing bool) error {
 		return nil
 	}
 	return explainDenial(err, "s3:PutObject")
+}
+
+// checkAnnounced fails unless the rules show that an announced expiry concerns only older versions. Ceph announces that too.
+// It believes them for a minute, because a rule counts in days.
+func (d *DB) checkAnnounced(ctx context.Context) error {
+	if time.Now().Unix() < d.harmlessUntil.Load() {
+		return nil
+	}
+
+	rules, err := d.bucket.Rules(ctx)
+	if err != nil {
+		return err
+	}
+	if !rules.OnlyOlder {
+		return &backends.Error{Class: backends.ErrRefused, Err: d.expiresError("a lifecycle rule")}
+	}
+
+	d.harmlessUntil.Store(time.Now().Add(time.Minute).Unix())
+	return nil
 }
 
 func ignoreContent([]byte) error { return nil }

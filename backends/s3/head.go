@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/s3/internal/format"
 )
@@ -46,11 +45,13 @@ func (o objects) load(ctx context.Context) (*head, error) {
 		loaded.Head, err = format.DecodeHead(text)
 		return err
 	})
+	if err == nil && object.Expires { // The rule was hidden from Open, or has been added since.
+		err = o.checkAnnounced(ctx)
+	}
+
 	switch {
 	case err != nil:
 		return nil, err
-	case object.Expires: // The rule was hidden from Open, or has been added since.
-		return nil, &backends.Error{Class: backends.ErrRefused, Err: o.expiresError("a lifecycle rule")}
 	case object.ETag == "":
 		loaded = new(head)
 	case object.ETag == known.etag:

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
@@ -81,6 +82,8 @@ type DB struct {
 	bucket       *bucket.Bucket
 	segmentBytes int
 	writer       string // This process, among the Writers of a head.
+
+	harmlessUntil atomic.Int64 // See [DB.checkAnnounced]. In Unix seconds.
 
 	// The caches are by the name of an object.
 	heads   *cache[*head]

@@ -10,44 +10,60 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
-// ExpiringRule returns the ID of a lifecycle rule that would delete objects under the prefix. It finds none if the
-// server refuses to show its rules.
-func (b *Bucket) ExpiringRule(ctx context.Context) (id string, found bool, err error) {
+// Rules is what the lifecycle rules say about the objects under the prefix. It is zero if the server refuses to show them.
+type Rules struct {
+	// Expire says that the rule with this ID would delete them.
+	Expire bool
+	ID     string
+	// OnlyOlder says that a rule removes their noncurrent versions, and that none deletes current ones, whatever their tags.
+	OnlyOlder bool
+}
+
+// Rules reads the lifecycle rules.
+func (b *Bucket) Rules(ctx context.Context) (Rules, error) {
 	reply, err := send(ctx, b, func(ctx context.Context) (*sdk.GetBucketLifecycleConfigurationOutput, error) {
 		return b.Client.GetBucketLifecycleConfiguration(ctx, &sdk.GetBucketLifecycleConfigurationInput{Bucket: &b.Name}, ownRetries)
 	})
 	if err != nil && isTransient(err) {
-		return "", false, Refused(err)
+		return Rules{}, Refused(err)
 	}
 	if err != nil {
-		return "", false, nil // The bucket has no rules, or the server or the role does not offer them.
+		return Rules{}, nil // The bucket has no rules, or the server or the role does not offer them.
 	}
 
+	var removesOlder, deletesTagged bool
 	for _, rule := range reply.Rules {
-		if deletesCurrentObjects(rule) && appliesUnder(rule, b.Prefix) {
-			return aws.ToString(rule.ID), true, nil
+		switch {
+		case rule.Status != types.ExpirationStatusEnabled || !appliesUnder(rule, b.Prefix):
+		case !deletesCurrentObjects(rule):
+			removesOlder = removesOlder || rule.NoncurrentVersionExpiration != nil
+		case needsTags(rule): // The store sets none, but the user's client or another program may.
+			deletesTagged = true
+		default:
+			return Rules{Expire: true, ID: aws.ToString(rule.ID)}, nil
 		}
 	}
-	return "", false, nil
+	return Rules{OnlyOlder: removesOlder && !deletesTagged}, nil
 }
 
 // deletesCurrentObjects is false for a rule that removes only old versions, delete markers or unfinished uploads.
 func deletesCurrentObjects(rule types.LifecycleRule) bool {
-	if rule.Status != types.ExpirationStatusEnabled || rule.Expiration == nil {
-		return false
-	}
-	return aws.ToInt32(rule.Expiration.Days) > 0 || rule.Expiration.Date != nil
+	return rule.Expiration != nil && (aws.ToInt32(rule.Expiration.Days) > 0 || rule.Expiration.Date != nil)
 }
 
-// appliesUnder reports whether rule can select an object under prefix. Such objects have any size, and no tags.
-func appliesUnder(rule types.LifecycleRule, prefix string) bool {
+func filterOf(rule types.LifecycleRule) (*types.LifecycleRuleFilter, *types.LifecycleRuleAndOperator) {
 	filter := cmp.Or(rule.Filter, new(types.LifecycleRuleFilter))
-	all := cmp.Or(filter.And, new(types.LifecycleRuleAndOperator))
+	return filter, cmp.Or(filter.And, new(types.LifecycleRuleAndOperator))
+}
 
-	hasTag := filter.Tag != nil && aws.ToString(filter.Tag.Key) != ""
-	if hasTag || len(all.Tags) > 0 {
-		return false
-	}
+func needsTags(rule types.LifecycleRule) bool {
+	filter, all := filterOf(rule)
+	return filter.Tag != nil && aws.ToString(filter.Tag.Key) != "" || len(all.Tags) > 0
+}
+
+// appliesUnder reports whether rule can select an object under prefix. Such objects have any size.
+func appliesUnder(rule types.LifecycleRule, prefix string) bool {
+	filter, all := filterOf(rule)
 
 	//lint:ignore SA1019 Older rules have their prefix here.
 	selected := cmp.Or(aws.ToString(all.Prefix), aws.ToString(filter.Prefix), aws.ToString(rule.Prefix))
