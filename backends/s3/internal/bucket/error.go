@@ -62,8 +62,13 @@ func isTransient(err error) bool {
 	return !isDefinite(err) || Status(err) == http.StatusTooManyRequests || codeOf(err) == "RequestTimeout"
 }
 
-// isSlowDown leaves out 429, with which R2 limits the writes of one object. Fewer batches would not help that key.
+// isSlowDown leaves out the 429 with which R2 limits the writes of one object. Fewer batches would not help that key.
+// MinIO's 429 concerns the whole server, and says how many requests that still takes.
 func isSlowDown(err error) bool {
+	reply, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if ok && reply.HTTPStatusCode() == http.StatusTooManyRequests {
+		return reply.Response.Header.Get("X-RateLimit-Remaining") != ""
+	}
 	return Status(err) == http.StatusServiceUnavailable && codeOf(err) == "SlowDown"
 }
 
