@@ -16,9 +16,9 @@ import (
 	"github.com/goferry/goferry/observe/otelferry"
 )
 
-// The tests of examples/existing/monitored check the same rules against an outbox.
+// The tests of examples/production check the same rules against an outbox.
 func TestAPipelineByHandExportsWhatTheAlertsName(t *testing.T) {
-	rules := string(assert.Value(os.ReadFile("../../examples/existing/monitored/alerts.yml")))
+	rules := string(assert.Value(os.ReadFile("../../examples/production/alerts.yml")))
 	names := regexp.MustCompile(`goferry_\w+(="[^"]*")?`).FindAllString(rules, -1)
 	if len(names) == 0 {
 		t.Fatal("the rules name no metric")

@@ -55,7 +55,7 @@ var replays = 20
 // not be called from a synctest bubble. It logs what the histories have reached, and fails if a service
 // with a generator never accepted a command.
 //
-// Pass one kit for each service that a route names, as examples/orders does. An invariant can read all of
+// Pass one kit for each service that a route names, as examples/service/orders does. An invariant can read all of
 // them. To test a rolling upgrade and a rollback, pass several builds of a service, which may have
 // different state types or rules.
 //

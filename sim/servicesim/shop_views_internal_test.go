@@ -14,7 +14,7 @@ import (
 	"github.com/goferry/goferry/internal/assert"
 )
 
-// stateView models the view of examples/wallet/recipes/finished.go for a service whose state is S, commands C and
+// stateView models the view of examples/service/wallet/recipes/finished.go for a service whose state is S, commands C and
 // events E. Each map stands for a table, and the lock for a transaction.
 type stateView[S comparable, C, E any] struct {
 	mu sync.Mutex

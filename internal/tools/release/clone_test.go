@@ -50,7 +50,7 @@ func TestUseAClone(t *testing.T) {
 	}
 
 	// TestStrangers has the time to copy all.
-	t.Run("copy_wallet", func(t *testing.T) { readCopyGuide(t, r).follow(t, env, installAny, "wallet") })
+	t.Run("copy_wallet", func(t *testing.T) { readCopyGuide(t, r).follow(t, env, installAny, "service/wallet") })
 }
 
 // firstBlock returns the first block of code in a language that follows a heading of page.

@@ -1,5 +1,5 @@
 // Monitored serves an outbox on PostgreSQL over HTTP, with metrics for Prometheus and probes for liveness and readiness.
-// The alerts in examples/existing/monitored/alerts.yml work on its metrics.
+// The alerts in examples/production/alerts.yml work on its metrics.
 //
 //	DATABASE_URL=postgres://localhost/bank go run .
 //	curl -H 'Idempotency-Key: 1' -d cents=500 localhost:8080/wallets/ann/deposits

@@ -13,7 +13,7 @@ import (
 )
 
 // useCheckout replaces the tutorial's go get, so that it builds against this repository.
-const useCheckout = `sed -e 's|^module .*|module wallet|' -e "s|=> ..|=> ${EXAMPLE%/*/*}|" "$EXAMPLE/../go.mod" >go.mod; cp "$EXAMPLE/../go.sum" .`
+const useCheckout = `sed -e 's|^module .*|module wallet|' -e "s|=> ..|=> ${EXAMPLE%/*/*/*}|" "$EXAMPLE/../../go.mod" >go.mod; cp "$EXAMPLE/../../go.sum" .`
 
 // The server gets a free port, and curl takes that from its output. If it never starts, the script ends.
 var (

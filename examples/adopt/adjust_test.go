@@ -21,7 +21,7 @@ func (d database) excess() (cents int64) {
 
 func TestAnAdjustmentCorrectsASaturatedAccountOnce(t *testing.T) {
 	t.Parallel()
-	d := newDatabase(t, "prepare.sql", "adopt.sql", "../../../backends/postgres/rows.sql")
+	d := newDatabase(t, "prepare.sql", "adopt.sql", "../../backends/postgres/rows.sql")
 	d.run("DROP TRIGGER keep_balance ON entry") // With it, an account whose state is wrong takes no postings.
 	bank, operator := d.open("default"), d.open("default")
 

@@ -1,5 +1,4 @@
-// Package existing has the code of docs/existing.md: adding goferry to an application that has a
-// database already.
+// Package existing adds a service to an application that has a database already.
 package existing
 
 import (

@@ -109,7 +109,7 @@ func testRepairOfApplied(t *testing.T, db goferry.DB, tables *sql.DB) {
 	after, err := old.Submit(t.Context(), "alice", "2", Paid{2})
 	assert.Must(t, err)
 
-	page, err := os.ReadFile("../../../docs/history/older-releases.md")
+	page, err := os.ReadFile("../../../../docs/history/older-releases.md")
 	assert.Must(t, err)
 	repair := regexp.MustCompile(`ALTER TABLE applied [^;]*;`).Find(page)
 	exec(t, tables, fmt.Sprintf(oldInsert, before.UID()), string(repair), fmt.Sprintf(oldInsert, after.UID()))

@@ -18,7 +18,7 @@ import (
 
 const (
 	walletDir = "../.."
-	docsDir   = "../../../../docs"
+	docsDir   = "../../../../../docs"
 )
 
 // binDir is a temporary directory for the wallet's executable.

@@ -21,7 +21,7 @@ import (
 // withOldStore returns a table whose schema has goferry_rows, and the store that has used its kind so far.
 func withOldStore(t *testing.T) (*Table, *outbox.Store[Line]) {
 	table := newTable(t)
-	run(t, table, string(must(os.ReadFile("../../../backends/postgres/rows.sql"))))
+	run(t, table, string(must(os.ReadFile("../../backends/postgres/rows.sql"))))
 	return table, outbox.OnEngine[Line](table.records)
 }
 

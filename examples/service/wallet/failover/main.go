@@ -1,7 +1,7 @@
 // Failover starts a sharded MongoDB cluster and two wallet instances, kills a shard's primary during
 // transfers, and verifies every balance. It needs mongod and mongos on the PATH.
 //
-//	go -C examples/wallet run ./failover
+//	go -C examples/service/wallet run ./failover
 package main
 
 import (
@@ -36,7 +36,7 @@ func run() error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if out, err := exec.CommandContext(ctx, "go", "build", "-o", dir, "github.com/goferry/goferry/examples/wallet").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, "go", "build", "-o", dir, "github.com/goferry/goferry/examples/service/wallet").CombinedOutput(); err != nil {
 		return fmt.Errorf("build the wallet: %w\n%s", err, out)
 	}
 

@@ -90,7 +90,7 @@ func readFile(name string) string { return string(assert.Value(os.ReadFile(name)
 
 // blockUnder returns the manual's first block of SQL after heading.
 func blockUnder(heading string) string {
-	_, section, _ := strings.Cut(readFile("../../../docs/existing.md"), heading+"\n")
+	_, section, _ := strings.Cut(readFile("../../docs/existing.md"), heading+"\n")
 	_, rest, _ := strings.Cut(section, "```sql\n")
 	block, _, found := strings.Cut(rest, "```")
 	if !found {

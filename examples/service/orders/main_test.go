@@ -119,9 +119,12 @@ func TestALateReplyKeepsACancellation(t *testing.T) {
 	})
 }
 
+// previousDir is where released.Previous has this example. When Previous moves, change it to examples/service/orders.
+const previousDir = "examples/orders"
+
 // previousBuild returns this test program as the previous release has it.
 func previousBuild(t *testing.T) string {
-	dir := filepath.Join(must(released.Extract("../..", released.Previous, must(released.Cache()))), "examples", "orders")
+	dir := filepath.Join(must(released.Extract("../../..", released.Previous, must(released.Cache()))), previousDir)
 	program := filepath.Join(t.TempDir(), "orders")
 	must(released.Run(dir, "go", "test", "-c", "-vet=off", "-buildvcs=false", "-o", program))
 	return program

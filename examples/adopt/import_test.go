@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/goferry/goferry/backends/postgres"
-	"github.com/goferry/goferry/examples/existing/importer"
+	"github.com/goferry/goferry/examples/importer"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"

@@ -14,6 +14,9 @@ import (
 	"github.com/goferry/goferry/internal/testenv/released"
 )
 
+// previousDir is where released.Previous has the wallet. When Previous moves, change it to examples/service/wallet.
+const previousDir = "examples/wallet"
+
 // Two instances of the previous release are replaced under load, one after the other. In between,
 // both builds write the same wallets and deliver each other's transfers.
 func TestRollingUpgrade(t *testing.T) {
@@ -21,7 +24,7 @@ func TestRollingUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds an earlier release")
 	}
-	old := released.Build(t, released.Previous, "examples/wallet", ".")
+	old := released.Build(t, released.Previous, previousDir, ".")
 	current := program(t)
 	store := "postgres:///?" + strings.ReplaceAll(instances.Postgres(t).ConnString("postgres"), " ", "&")
 	b := &books{load: load{Pair: instances.StartPairOf(t, old, store)}, balances: map[string]int64{}}

@@ -85,7 +85,7 @@ func TestMigrationTools(t *testing.T) {
 	defer app.Close()
 	var want string
 	assert.Must(t, errors.Join(postgres.Migrate(ctx, pool, postgres.Config{Schema: "model"}), app.QueryRow(fmt.Sprintf(layout, "model")).Scan(&want)))
-	dump, err := os.ReadFile("../../backends/postgres/testdata/releases/38d6b10/dump.sql")
+	dump, err := os.ReadFile("../../../backends/postgres/testdata/releases/38d6b10/dump.sql")
 	assert.Must(t, err)
 
 	url := "pgx5://postgres@/postgres?host=" + filepath.Dir(server.Socket())
