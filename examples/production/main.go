@@ -1,5 +1,5 @@
-// Monitored serves an outbox on PostgreSQL over HTTP, with metrics for Prometheus and probes for liveness and readiness.
-// The alerts in examples/production/alerts.yml work on its metrics.
+// Production serves an outbox on PostgreSQL over HTTP, with metrics for Prometheus and probes for liveness and readiness.
+// The alerts in alerts.yml work on its metrics, and nginx.conf spreads the wallets over several processes.
 //
 //	DATABASE_URL=postgres://localhost/bank go run .
 //	curl -H 'Idempotency-Key: 1' -d cents=500 localhost:8080/wallets/ann/deposits
@@ -75,6 +75,7 @@ func run(ctx context.Context, databaseURL string, listener net.Listener) error {
 	}
 	meters := metric.NewMeterProvider(metric.WithReader(exporter))
 	options := outbox.Options{Instrument: otelferry.Outbox(otelferry.Config{Meters: meters})}
+	options.Lanes = limits
 
 	table := outbox.OnEngine[Receipt](db.Kind("wallets"))
 	wallets, err := outbox.Open(write, table, func(d Deposit) string { return d.Account }, options)

@@ -43,7 +43,7 @@ func depositHandler(wallets *Wallets) http.HandlerFunc {
 		}
 		deposit := Deposit{ID: r.Header.Get("Idempotency-Key"), Account: r.PathValue("account"), Cents: cents}
 
-		ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(r.Context(), deadline)
 		defer cancel()
 
 		outcome, err := wallets.Submit(ctx, deposit)

@@ -1,4 +1,5 @@
-// Package existing adds a service to an application that has a database already.
+// Package existing adds a service to an application that has a database already. It shares a SQLite file,
+// runs goferry's migrations with other tools, and imports old balances. See docs/existing.md#sharing-a-database.
 package existing
 
 import (

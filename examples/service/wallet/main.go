@@ -28,8 +28,16 @@ import (
 	"go.opentelemetry.io/otel/sdk/metric"
 
 	"github.com/goferry/goferry"
+	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/observe/otelferry"
 )
+
+// limits keep the service useful under overload. docs/lanes.md derives them from the deadline of a request.
+var limits = ferry.Config{
+	MaxQueuedPerKey: 512,                    // What one wallet finishes in two fifths of the deadline, at a batch a second.
+	MaxInFlight:     256,                    // The batches that the database finishes in a fifth of the deadline.
+	StallAfter:      250 * time.Millisecond, // With MaxInFlight alone, stuck wallets would block the others.
+}
 
 func main() {
 	listen := flag.String("listen", "localhost:8080", "`address` to listen on")

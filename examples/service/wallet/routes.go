@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
@@ -54,6 +56,19 @@ func routes(wallets *Wallets) http.Handler {
 	})
 	mux.Handle("GET /metrics", promhttp.Handler())
 	return withDeadline(mux)
+}
+
+// deadline bounds each request. Keep it at or below the timeout of your clients.
+const deadline = 5 * time.Second
+
+// withDeadline gives each request a deadline. Without one, the service learns that a client has little
+// time left only when the client hangs up.
+func withDeadline(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), deadline)
+		defer cancel()
+		next.ServeHTTP(w, r.WithContext(ctx))
+	})
 }
 
 func submit[C Command](wallets *Wallets) http.HandlerFunc {

@@ -36,7 +36,8 @@ func run() error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if out, err := exec.CommandContext(ctx, "go", "build", "-o", dir, "github.com/goferry/goferry/examples/service/wallet").CombinedOutput(); err != nil {
+	build := exec.CommandContext(ctx, "go", "build", "-o", dir, "github.com/goferry/goferry/examples/service/wallet")
+	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("build the wallet: %w\n%s", err, out)
 	}
 

@@ -10,9 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
-
 	"github.com/goferry/goferry"
 )
 
@@ -33,18 +30,6 @@ func (p *RepairedPaid) UnmarshalJSON(data []byte) error {
 	p.Cents = stored.Amount + stored.Cents // An event has only one of them.
 
 	return err
-}
-
-// Proto stores a protobuf message as JSON. The message of a new key's state is nil, so read it with its getters.
-type Proto[M proto.Message] struct{ Message M }
-
-// MarshalJSON uses protojson.
-func (p Proto[M]) MarshalJSON() ([]byte, error) { return protojson.Marshal(p.Message) }
-
-// UnmarshalJSON uses protojson.
-func (p *Proto[M]) UnmarshalJSON(data []byte) error {
-	p.Message = p.Message.ProtoReflect().New().Interface().(M)
-	return protojson.Unmarshal(data, p.Message)
 }
 
 // StateAt returns the state of key before its first entry that is later than at.

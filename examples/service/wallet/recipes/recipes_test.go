@@ -20,6 +20,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/postgres"
+	"github.com/goferry/goferry/examples/protobuf"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/instances"
 	"github.com/goferry/goferry/projected"
@@ -78,7 +79,7 @@ func TestRenamingAField(t *testing.T) {
 }
 
 func TestProtobuf(t *testing.T) {
-	type message = Proto[*apipb.Mixin]
+	type message = protobuf.Proto[*apipb.Mixin]
 
 	bubble(t, func(t *testing.T, db goferry.DB) {
 		_, err := goferry.Open(t.Context(), db, counter[*apipb.Mixin]("bare"))
@@ -86,12 +87,12 @@ func TestProtobuf(t *testing.T) {
 
 		decide := func(_, m message) ([]message, error) { return []message{m}, nil }
 		evolve := func(state, m message) message {
-			return message{&apipb.Mixin{Name: state.Message.GetName() + m.Message.GetName(), Root: "r"}}
+			return message{Message: &apipb.Mixin{Name: state.Message.GetName() + m.Message.GetName(), Root: "r"}}
 		}
 		s := open(t, db, goferry.Define("wrapped", decide, evolve))
 
 		for _, name := range []string{"a", "b", "a"} { // The third is a retry.
-			assert.Must(t, assert.Err(s.Submit(t.Context(), "k", name, message{&apipb.Mixin{Name: name, Root: "r"}})))
+			assert.Must(t, assert.Err(s.Submit(t.Context(), "k", name, message{Message: &apipb.Mixin{Name: name, Root: "r"}})))
 		}
 
 		state, _, err := s.State(t.Context(), "k")
