@@ -22,10 +22,17 @@ type segment struct {
 }
 
 func (o objects) readSegment(ctx context.Context, h *format.Head, p format.Part) (segment, error) {
-	name := o.names.Part(h.Life, p)
+	s, err := o.fetchSegment(ctx, h, p)
+	if err == nil && (s.etag == "" || int64(len(s.rows)) != h.Gone.Left(p.Rows)) {
+		return segment{}, o.bucket.Unreadable(o.names.Part(h.Life, p), errMissing)
+	}
+	return s, err
+}
 
+// fetchSegment also succeeds if the object is absent, or lacks rows.
+func (o objects) fetchSegment(ctx context.Context, h *format.Head, p format.Part) (segment, error) {
 	var rows []format.Row
-	object, err := o.bucket.Get(ctx, name, "", func(text []byte) (err error) {
+	object, err := o.bucket.Get(ctx, o.names.Part(h.Life, p), "", func(text []byte) (err error) {
 		rows, err = format.DecodeSegment(p, text)
 		return err
 	})
@@ -35,9 +42,6 @@ func (o objects) readSegment(ctx context.Context, h *format.Head, p format.Part)
 
 	stored := len(rows)
 	rows = slices.DeleteFunc(rows, func(r format.Row) bool { return h.Gone.Has(r.Seq) || !p.Rows.Has(r.Seq) })
-	if object.ETag == "" || int64(len(rows)) != h.Gone.Left(p.Rows) {
-		return segment{}, o.bucket.Unreadable(name, errMissing)
-	}
 	return segment{rows: rows, hasGone: len(rows) < stored, etag: object.ETag}, nil
 }
 

@@ -1,0 +1,75 @@
+package s3_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/goferry/goferry/backends/durable"
+	"github.com/goferry/goferry/backends/s3"
+	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/fakebucket"
+)
+
+func TestABackupTargetOutlastsThrottlesAndLostReplies(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		source, target := newInstantFake(), newFake()
+		db := process(source.Do, everyWrite)
+		fill(t, kindOn(source.Do, everyWrite), "id", writesForAnIndex, 1)
+		assert.Value(db.Kind("test").Commit(t.Context(), "late", 0, durable.StoredRecord{Body: []byte("{}"), Behind: true}))
+
+		target.SetLifecycle("<Rule><Status>Enabled</Status><Expiration><Days>30</Days></Expiration></Rule>")
+		target.SetFaults(fakebucket.Faults{SlowDown: 0.2, LostReplies: 1})
+
+		save, err := db.BackupTarget(t.Context(), fakeClient(target.Do), "backups", "goferry")
+		assert.Must(t, err)
+		assert.Must(t, db.Backup(t.Context(), save))
+
+		assertSameStore(t, target, source)
+		assert.Equal(t, string(target.Objects()["goferry/format"]), "goferry 1\n")
+	})
+}
+
+func TestABackupTargetMustBeEmptyAndOutsideTheStore(t *testing.T) {
+	t.Parallel()
+	bucket := newInstantFake()
+	bucket.Restore(map[string][]byte{"used/notes.txt": nil, "folder/": nil})
+	db := open(t, fakeClient(bucket.Do), s3.Config{Prefix: "shop/ledger"})
+
+	tests := []struct{ bucket, prefix, refusal string }{
+		{plainBucket, "used", "not empty"},
+		{plainBucket, "shop", "not empty"},
+		{plainBucket, "shop/ledger/", "not empty"},
+		{plainBucket, "shop/ledger/backup", "within that of the store"},
+		{plainBucket, "../up", "must be a folder"},
+		{plainBucket, "shop/ledger2", ""},
+		{plainBucket, "folder", ""},
+		{"other", "shop/ledger/backup", ""},
+	}
+	for _, test := range tests {
+		_, err := db.BackupTarget(t.Context(), fakeClient(bucket.Do), test.bucket, test.prefix)
+		if test.refusal == "" {
+			assert.NoError(t, err)
+		} else {
+			assert.ErrorContains(t, err, test.refusal)
+		}
+	}
+
+	forbidden := fakeClient(func(*http.Request) (*http.Response, error) { return denied() })
+	assert.ErrorContains(t, assert.Err(db.BackupTarget(t.Context(), forbidden, "other", "new")), "s3:ListBucket")
+}
+
+func TestTwoBackupsDoNotMixInOneTarget(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		source, target := newInstantFake(), newInstantFake()
+		db, engine := process(source.Do, everyWrite), kindOn(source.Do, everyWrite)
+		ids := fill(t, engine, "id", 2, 2)
+
+		first := assert.Value(db.BackupTarget(t.Context(), fakeClient(target.Do), "backups", "goferry"))
+		second := assert.Value(db.BackupTarget(t.Context(), fakeClient(target.Do), "backups", "goferry"))
+		assert.Must(t, db.Backup(t.Context(), first))
+
+		assert.Value(expireBelow(t.Context(), engine, 1))
+		assert.ErrorContains(t, db.Backup(t.Context(), second), "another backup is writing there")
+		assert.EqualSlices(t, rowIDs(t, target), ids)
+	})
+}
