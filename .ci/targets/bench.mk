@@ -7,5 +7,5 @@ bench: ## side-by-side benchmarks; updates docs/benchmarks.md and bench/README.m
 	go -C bench/peers run . -write
 
 peers: $(TOOLS) ## Watermill, River and DBOS do the benchmark's job (downloads them; needs PostgreSQL's programs)
-	@$(call linted,bench/peers)
+	.ci/lint bench/peers
 	go -C bench/peers test -count=1 -timeout=20m .

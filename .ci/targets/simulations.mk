@@ -14,9 +14,9 @@ sim-race: ## the simulators under the race detector
 	go test -count=1 -timeout=20m -race $$(go list ./sim/internal/... | grep -vE '/((records|logs)/scenarios|apitest)$$')
 	go test -count=1 -timeout=20m -race ./sim/internal/records/scenarios ./sim/internal/logs/scenarios -args -sim.histories=$(RACED)
 
+# A history of a log takes five times as long as one of a record.
 sim-all: ## every interleaving of larger scenarios, over a million random histories, and the simulator of lanes
 	.ci/go-test -count=1 -timeout=20m -v -run 'TestExplore|TestPartialHeal|Simulation|TestRefines' ./sim/internal/records/scenarios -args -sim.full -sim.histories=$(HISTORIES)
-	@# A history of a log takes five times as long.
 	.ci/go-test -count=1 -timeout=20m -v -run 'TestExplore|Simulation' ./sim/internal/logs/scenarios -args -sim.full -sim.histories=$$(($(HISTORIES) / 4))
 	go test -count=1 -timeout=20m ./sim/internal/lanes/...
 

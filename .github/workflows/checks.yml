@@ -56,7 +56,7 @@ jobs:
           go-version: "1.26" # With go-version-file, it would be the first patch, which go.mod names.
           check-latest: true # Without it, a patch in the runner's cache would do.
           cache-dependency-path: "**/go.sum"
-      - uses: mamba-org/setup-micromamba@v2 # It installs MongoDB, SeaweedFS, and other versions of PostgreSQL.
+      - uses: mamba-org/setup-micromamba@v2 # It installs MongoDB, SeaweedFS, MinIO, the AWS CLI, and other versions of PostgreSQL.
         with:
           init-shell: none
       # As root, to install packages and to cut the power of disks.
@@ -69,7 +69,7 @@ jobs:
       matrix:
         go: [oldstable, stable]
     runs-on: ubuntu-latest
-    timeout-minutes: 25
+    timeout-minutes: 35
     env:
       RAPID_SEED: ${{ inputs.seed }}
     steps:
