@@ -12,7 +12,7 @@ func cleanCommands() []*cli.Command {
 	return []*cli.Command{{
 		Name: "clean", Usage: "erase what crashes and deleted keys have left in an S3 bucket", ArgsUsage: "STORE",
 		Description: "It removes nothing that a read can return, and is safe beside a running program.\n" +
-			"It leaves the older versions in a versioned bucket to a lifecycle rule. Also run it after a restore.",
+			"It leaves the older versions in a versioned bucket to a lifecycle rule.",
 		Flags:  []cli.Flag{jsonFlag()},
 		Action: on(cleanStore),
 	}}

@@ -13,8 +13,9 @@ import (
 // meter shows on stderr how far something is: by a bar on a terminal, and by a line now and then
 // elsewhere. It may be used by several goroutines.
 type meter struct {
-	what string
-	bar  *progressbar.ProgressBar // nil where there is no terminal
+	what   string
+	isOpen bool
+	bar    *progressbar.ProgressBar // nil where there is no terminal
 
 	mu          sync.Mutex
 	done, total int64     // guarded by mu
@@ -24,10 +25,20 @@ type meter struct {
 // everySoOften is between two lines.
 const everySoOften = 10 * time.Second
 
-func newMeter(what string) *meter {
-	m := &meter{what: what, last: time.Now()}
+func newMeter(what string) *meter { return startMeter(what, false) }
+
+// newOpenMeter returns a meter that only counts, because the total is not known.
+func newOpenMeter(what string) *meter { return startMeter(what, true) }
+
+func startMeter(what string, isOpen bool) *meter {
+	steps := 1
+	if isOpen {
+		steps = -1 // That makes the bar a spinner.
+	}
+
+	m := &meter{what: what, isOpen: isOpen, last: time.Now()}
 	if term.IsTerminal(int(os.Stderr.Fd())) {
-		m.bar = progressbar.NewOptions(1, progressbar.OptionSetWriter(os.Stderr), progressbar.OptionSetDescription(what),
+		m.bar = progressbar.NewOptions(steps, progressbar.OptionSetWriter(os.Stderr), progressbar.OptionSetDescription(what),
 			progressbar.OptionShowCount(), progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 	}
 	return m
@@ -45,12 +56,21 @@ func (m *meter) move(done, more int64) {
 	m.total += more
 	switch {
 	case m.bar != nil:
-		m.bar.ChangeMax64(m.total + 1) // The bar ends at its maximum, and more steps may follow.
-		_ = m.bar.Set64(m.done)        // Only the terminal could fail.
+		if !m.isOpen {
+			m.bar.ChangeMax64(m.total + 1) // The bar ends at its maximum, and more steps may follow.
+		}
+		_ = m.bar.Set64(m.done) // Only the terminal could fail.
 	case done > 0 && time.Since(m.last) > everySoOften:
 		m.last = time.Now()
-		fmt.Fprintf(os.Stderr, "%s %d of %d\n", m.what, m.done, m.total)
+		fmt.Fprintln(os.Stderr, m.lineLocked())
 	}
+}
+
+func (m *meter) lineLocked() string {
+	if m.isOpen {
+		return fmt.Sprintf("%s %d", m.what, m.done)
+	}
+	return fmt.Sprintf("%s %d of %d", m.what, m.done, m.total)
 }
 
 // end takes the bar away. It may be called more than once.

@@ -2,13 +2,13 @@ package servers
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/goferry/goferry/cmd/ferryctl/internal/awsenv"
 	"github.com/goferry/goferry/cmd/ferryctl/internal/script"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/testenv/seaweed"
@@ -20,15 +20,7 @@ func TestS3(t *testing.T) {
 	assert.Must(t, err)
 	t.Cleanup(func() { assert.NoError(t, server.Stop()) })
 
-	// The SDK must find nothing of the developer's own, and must ask no other host.
-	variables := map[string]string{
-		"AWS_ACCESS_KEY_ID": seaweed.AccessKey, "AWS_SECRET_ACCESS_KEY": seaweed.SecretKey, "AWS_SESSION_TOKEN": "",
-		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull, "AWS_PROFILE": "",
-		"AWS_EC2_METADATA_DISABLED": "true",
-	}
-	for name, value := range variables {
-		t.Setenv(name, value)
-	}
+	variables := awsenv.Isolate(t)
 
 	var n atomic.Int64
 	sqlite := func() string { return fmt.Sprintf("store%d.db", n.Add(1)) }

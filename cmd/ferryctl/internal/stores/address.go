@@ -19,6 +19,17 @@ var (
 	mistyped = regexp.MustCompile(`(?i)^\s*(postgres|postgresql|mongodb(\+srv)?|etcds?|s3|env)(:|//)|:[^/\\]*@`)
 )
 
+// resolve replaces env:NAME with the address in that variable, whose words are then secrets.
+func resolve(address string) (string, secrets, error) {
+	variable, fromEnvironment := strings.CutPrefix(address, "env:")
+	if !fromEnvironment {
+		return address, nil, nil
+	}
+
+	address, err := lookUp(variable)
+	return address, secretsIn(address), err
+}
+
 // lookUp returns the address in an environment variable.
 func lookUp(name string) (string, error) {
 	address, ok := os.LookupEnv(name)

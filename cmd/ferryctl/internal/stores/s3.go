@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
@@ -74,11 +76,22 @@ func openS3(ctx context.Context, address string, create bool) (*Store, error) {
 		Kind:     func(name string) durable.Copier { return db.Kind(name).(durable.Copier) },
 		Close:    func() error { return nil },
 		Clean:    db.Clean,
+		Backup: func(ctx context.Context, target string, saved func(string, int)) error {
+			return backUp(ctx, db, target, saved)
+		},
 	}, nil
 }
 
+// idleConnections is more than a command uses at once. With the SDK's 10, most requests would first open a connection.
+const idleConnections = 256
+
 func (a s3Address) client(ctx context.Context) (*sdk.Client, error) {
-	settings, err := config.LoadDefaultConfig(ctx, config.WithRegion(a.region))
+	connections := awshttp.NewBuildableClient().WithTransportOptions(func(transport *http.Transport) {
+		transport.MaxIdleConns = idleConnections
+		transport.MaxIdleConnsPerHost = idleConnections
+	})
+
+	settings, err := config.LoadDefaultConfig(ctx, config.WithRegion(a.region), config.WithHTTPClient(connections))
 	if err != nil {
 		return nil, err
 	}

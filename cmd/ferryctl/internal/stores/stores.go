@@ -31,6 +31,9 @@ type Store struct {
 	Close    func() error
 	// Clean is that of package s3. It is nil for other stores.
 	Clean func(context.Context) (removed int, err error)
+	// Backup saves the store to the folder or the prefix that target names, and calls saved concurrently for each object.
+	// It is nil for the stores that [CheckBucket] refuses.
+	Backup func(ctx context.Context, target string, saved func(name string, size int)) error
 	// Damage is why a program could not open the store, or nil. Such a store is open only for reading.
 	Damage error
 	// Pause lets other processes write. A command that changes many keys for a running service calls it after each
@@ -43,16 +46,11 @@ type Store struct {
 // Open opens what address names. Only if create is set does it make a store or change its tables.
 // Neither its error nor the name of the store repeats an address that came from the environment.
 func Open(ctx context.Context, address string, create bool) (_ *Store, err error) {
-	var hidden secrets
-
 	variable, fromEnvironment := strings.CutPrefix(address, "env:")
-	if fromEnvironment {
-		address, err = lookUp(variable)
-		if err != nil {
-			return nil, err
-		}
 
-		hidden = secretsIn(address)
+	address, hidden, err := resolve(address)
+	if err != nil {
+		return nil, err
 	}
 
 	scheme := schemeOf(address)
