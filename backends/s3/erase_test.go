@@ -3,14 +3,11 @@ package s3_test
 import (
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
-	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
@@ -255,11 +252,6 @@ func TestAKeyIsDeletedAndWrittenAgainInAVersionedBucket(t *testing.T) {
 	t.Parallel()
 	ctx, client := t.Context(), serverClient(serverAddress(t))
 
-	assert.Value(client.PutBucketVersioning(ctx, &sdk.PutBucketVersioningInput{
-		Bucket:                  aws.String(versionedBucket),
-		VersioningConfiguration: &types.VersioningConfiguration{Status: types.BucketVersioningStatusEnabled},
-	}))
-
 	db := assert.Value(s3.Open(ctx, client, versionedBucket, newPrefix())).WithSegmentsOf(everyWrite)
 	engine := db.Kind("test").(outboxtest.ThroughEngine)
 	fill(t, engine, "secret", 5, 1)
@@ -268,6 +260,39 @@ func TestAKeyIsDeletedAndWrittenAgainInAVersionedBucket(t *testing.T) {
 	fill(t, engine, "again", 3, 1)
 	assert.Equal(t, assert.Value(db.Clean(ctx)), 0)
 	assert.Equal(t, len(assert.Value(engine.Rows(ctx, "k"))), 3)
+}
+
+// SeaweedFS can list a version that is being written as an older one.
+func TestCleanLosesNoInputOfAVersionedBucket(t *testing.T) {
+	t.Parallel()
+	ctx, client, config := t.Context(), serverClient(serverAddress(t)), newPrefix()
+	writer := assert.Value(s3.Open(ctx, client, versionedBucket, config)).Kind("test")
+	cleaner := assert.Value(s3.Open(ctx, client, versionedBucket, config))
+	c := openCounter(t, writer)
+
+	var callers sync.WaitGroup
+	var working atomic.Int64
+	for _, key := range []string{"a", "b", "c", "d"} {
+		assert.Value(c.try(key, "old"))
+		assert.Must(t, writer.Delete(ctx, key, fenceOf(t, writer, key)))
+
+		working.Add(1)
+		callers.Go(func() {
+			defer working.Add(-1)
+			for n := range 150 {
+				got, err := c.try(key, idOf("id", n))
+				if err != nil || got != n+1 {
+					t.Errorf("%s: got the number %d and %v, want %d", key, got, err, n+1)
+					return
+				}
+			}
+		})
+	}
+
+	for working.Load() > 0 {
+		assert.NoError(t, assert.Err(cleaner.Clean(ctx)))
+	}
+	callers.Wait()
 }
 
 func TestPagesAndExpiryAtEveryLevel(t *testing.T) {

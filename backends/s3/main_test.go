@@ -29,26 +29,9 @@ import (
 	"github.com/goferry/goferry/outbox"
 )
 
-// The buckets of the server. The fake answers for any.
-const (
-	plainBucket     = "plain"
-	versionedBucket = "versioned"
-	expiringBucket  = "expiring"
-)
-
-var (
-	startServer = sync.OnceValues(func() (server *seaweed.Server, err error) {
-		started, err = seaweed.Start(plainBucket, versionedBucket, expiringBucket)
-		return started, err
-	})
-	started *seaweed.Server
-
-	// network has the connections of all clients of the server.
-	network = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 100}}
-)
-
 func TestMain(m *testing.M) {
 	if role, isChild := os.LookupEnv(payerVariable); isChild {
+		flag.Parse()
 		fmt.Fprintln(os.Stderr, payForever(role))
 		os.Exit(1)
 	}
@@ -61,7 +44,7 @@ func TestMain(m *testing.M) {
 
 		network.CloseIdleConnections()
 		if started != nil {
-			assert.PanicOn(started.Stop())
+			assert.PanicOn(started.stop())
 		}
 		return code
 	}))
@@ -70,18 +53,6 @@ func TestMain(m *testing.M) {
 type runner func() int
 
 func (r runner) Run() int { return r() }
-
-// serverAddress returns that of the SeaweedFS which all tests share. With -short it skips the test.
-func serverAddress(t *testing.T) string {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("it needs SeaweedFS")
-	}
-
-	server, err := startServer()
-	assert.Must(t, err)
-	return server.Address
-}
 
 // newClient leaves the SDK's retries on, as a user does.
 func newClient(endpoint string, transport sdk.HTTPClient) *sdk.Client {
@@ -95,8 +66,6 @@ func newClient(endpoint string, transport sdk.HTTPClient) *sdk.Client {
 		}),
 	})
 }
-
-func serverClient(address string) *sdk.Client { return newClient("http://"+address, network) }
 
 func fakeClient(transport fakebucket.Func) *sdk.Client {
 	return newClient(fakebucket.Endpoint, transport)
@@ -235,6 +204,12 @@ func before(bucket *fakebucket.Bucket, matches func(*http.Request) bool, action 
 }
 
 func writesHead(r *http.Request) bool { return isPutIn(r, "heads") }
+
+func readsObject(r *http.Request) bool {
+	return r.Method == http.MethodGet && fakebucket.NameOf(r) != ""
+}
+
+func isListing(r *http.Request) bool { return r.URL.Query().Has("list-type") }
 
 // rewrite changes the body of a reply, as a proxy that frames it again can.
 func rewrite(reply *http.Response, change func([]byte) []byte) {

@@ -80,7 +80,7 @@ func TestThreeProcessesAgreeWithASerialRunThroughKillsAndCuts(t *testing.T) {
 	})
 
 	start := func(name int) *mishap.Process {
-		cmd := exec.Command(os.Args[0])
+		cmd := exec.Command(os.Args[0], fmt.Sprint("-tls=", *overTLS))
 		cmd.Env = append(os.Environ(), fmt.Sprint(payerVariable, "=", cutting.Addr(), " ", config.Prefix, " ", name))
 
 		process := assert.Value(mishap.Start(cmd, "paid "))
