@@ -33,9 +33,10 @@ func ownRetries(options *sdk.Options) {
 	options.DisableLogOutputChecksumValidationSkipped = true // The objects have checksums of their own.
 }
 
-// resends outlast a broken connection, and a limit of one write a second per object.
+// resends outlast a broken connection, and a limit of one write a second per object. The first is made even if the server
+// has asked for a longer pause, or one such reply would fail a query or a chore.
 var resends = schedule.Exponential(10 * time.Millisecond).Capped(250 * time.Millisecond).Jittered().
-	Within(2 * time.Second).While(isTransient)
+	Within(2 * time.Second).Or(schedule.Durations(10 * time.Millisecond)).While(isTransient)
 
 // send calls request until it succeeds, fails for a lasting cause, or has used up its time. It returns the SDK's error.
 func send[T any](ctx context.Context, b *Bucket, request func(context.Context) (T, error)) (T, error) {
@@ -45,9 +46,9 @@ func send[T any](ctx context.Context, b *Bucket, request func(context.Context) (
 
 		result, err := request(ctx)
 		if needsNewSignature(err) { // Only once, so that a token which stays expired fails at once.
-			return request(ctx)
+			result, err = request(ctx)
 		}
-		return result, err
+		return result, withPause(b.withRegion(err))
 	}
 
 	return schedule.Retry(ctx, resends, func(ctx context.Context) (T, error) {

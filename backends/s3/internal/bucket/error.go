@@ -3,12 +3,12 @@ package bucket
 import (
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/store/bundled"
 )
 
 var errNoETag = errors.New("the reply has no ETag")
@@ -19,6 +19,14 @@ func Status(err error) int {
 		return reply.HTTPStatusCode()
 	}
 	return 0
+}
+
+// headerOf returns that of the reply which has caused err, or nil if none came.
+func headerOf(err error) http.Header {
+	if reply, ok := errors.AsType[*smithyhttp.ResponseError](err); ok {
+		return reply.Response.Header
+	}
+	return nil
 }
 
 // codeOf returns the name that the server has given to err, or "".
@@ -65,9 +73,8 @@ func isTransient(err error) bool {
 // isSlowDown leaves out the 429 with which R2 limits the writes of one object. Fewer batches would not help that key.
 // MinIO's 429 concerns the whole server, and says how many requests that still takes.
 func isSlowDown(err error) bool {
-	reply, ok := errors.AsType[*smithyhttp.ResponseError](err)
-	if ok && reply.HTTPStatusCode() == http.StatusTooManyRequests {
-		return reply.Response.Header.Get("X-RateLimit-Remaining") != ""
+	if Status(err) == http.StatusTooManyRequests {
+		return headerOf(err).Get("X-RateLimit-Remaining") != ""
 	}
 	return Status(err) == http.StatusServiceUnavailable && codeOf(err) == "SlowDown"
 }
@@ -77,12 +84,11 @@ func Refused(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &backends.Error{Class: backends.ErrRefused, Err: retryLater{err}}
+	return &backends.Error{Class: backends.ErrRefused, Err: requestError{err}}
 }
 
-// retryLater asks for a pause. That tells an outbox that the rows are not the cause, so it does not fall back on two
-// writes, which would go to the same object.
-type retryLater struct{ error }
+// requestError tells an outbox that the rows are not the cause, because its two writes would go to the same object.
+type requestError struct{ error }
 
-func (e retryLater) Unwrap() error             { return e.error }
-func (e retryLater) RetryAfter() time.Duration { return time.Millisecond }
+func (e requestError) Unwrap() error        { return e.error }
+func (e requestError) Is(target error) bool { return target == bundled.ErrNotTheRows }
