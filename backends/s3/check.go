@@ -2,8 +2,6 @@ package s3
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -14,9 +12,9 @@ import (
 	"github.com/goferry/goferry/failure"
 )
 
-// ErrUnsafe is the error of [Open] for a server that ignores the conditions of writes, and for a bucket in which a
-// lifecycle rule deletes the store's objects, or seems to have done so. It is also the permanent cause of a read of a key,
-// if the server announces that it will delete that key's object.
+// ErrUnsafe is the error of [Open] for a server on which the conditions of writes do not keep two writers apart, and for
+// a bucket in which a lifecycle rule deletes the store's objects, or seems to have done so. It is also the permanent cause
+// of a read of a key, if the server announces that it will delete that key's object.
 var ErrUnsafe = failure.New("the bucket would lose inputs")
 
 const (
@@ -105,22 +103,16 @@ func (d *DB) declaration(ctx context.Context, existing bool) (bucket.Object, err
 		return declaration, err
 	}
 
-	others, next, err := d.bucket.List(ctx, format.KindsFolder, "")
+	isNew, err := d.bucket.IsEmpty(ctx, format.KindsFolder)
 	if err != nil {
 		return bucket.Object{}, explainDenial(err, "s3:ListBucket")
 	}
 
-	isNew := len(others) == 0 && next == ""
 	if isNew && existing {
 		return bucket.Object{}, fmt.Errorf("there is no store under the prefix %q", d.bucket.Prefix)
 	}
 	if isNew {
-		if err := d.checkETags(ctx); err != nil {
-			return bucket.Object{}, explainDenial(err, "s3:PutObject")
-		}
-
-		err := d.bucket.Create(ctx, format.DeclarationName, []byte(format.Declaration))
-		if err != nil {
+		if err := d.create(ctx); err != nil {
 			return bucket.Object{}, explainDenial(err, "s3:PutObject")
 		}
 	}
@@ -132,56 +124,6 @@ func (d *DB) declaration(ctx context.Context, existing bool) (bucket.Object, err
 			"see docs/s3.md#if-objects-are-missing", ErrUnsafe, d.bucket.Prefix+format.DeclarationName)
 	}
 	return declaration, err
-}
-
-var errAltered = errors.New("the server alters objects: if it does not know the SDK's checksums, set " +
-	"AWS_REQUEST_CHECKSUM_CALCULATION=when_required")
-
-// checkETags replaces an object of its own, as a batch does. It runs only before a store is created.
-func (d *DB) checkETags(ctx context.Context) error {
-	const older, newer = "one", "two"
-
-	name := probeName + "-" + rand.Text()
-	read := func() (etag, stored string, err error) {
-		object, err := d.bucket.Get(ctx, name, "", func(text []byte) error {
-			stored = string(text)
-			if stored != older && stored != newer {
-				return errAltered
-			}
-			return nil
-		})
-		if bucket.IsUnreadable(err) {
-			err = errAltered
-		}
-		return object.ETag, stored, err
-	}
-
-	if err := d.bucket.Create(ctx, name, []byte(older)); err != nil {
-		return err
-	}
-	defer func() { _ = d.bucket.Delete(ctx, name) }()
-
-	first, _, err := read()
-	if err != nil || first == "" {
-		return err
-	}
-
-	// Only a read tells whether this has landed, because a proxy may send it twice.
-	refusal := d.bucket.Decide(ctx, name, first, []byte(newer))
-	if refusal != nil && !bucket.IsFalseCondition(refusal) {
-		return refusal
-	}
-
-	second, stored, err := read()
-	switch {
-	case err != nil || second != first:
-		return err
-	case stored == newer:
-		return fmt.Errorf("%w: an object keeps its ETag when it changes", ErrUnsafe)
-	case bucket.Status(refusal) == http.StatusPreconditionFailed:
-		return fmt.Errorf("the server, or a proxy, refuses its own ETag %.80s in the header If-Match", first)
-	}
-	return nil
 }
 
 // checkConditions sends writes whose conditions are false. They have the stored bytes, so a server that takes them loses nothing.

@@ -17,3 +17,6 @@ func (d *DB) WithSegmentsOf(bytes int) *DB {
 	d.segmentBytes = bytes
 	return d
 }
+
+// CreationRaces is how often [Open] races writes before it creates a store.
+const CreationRaces = creationRaces

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
@@ -145,6 +146,45 @@ func TestAKeyThatWillExpireIsRefused(t *testing.T) {
 	assert.NoError(t, assert.Err(engine.Read(t.Context(), "k")))
 }
 
+// announcing says of every object that a rule will delete it.
+func announcing(bucket *fakebucket.Bucket) fakebucket.Func {
+	return func(r *http.Request) (*http.Response, error) {
+		reply := assert.Value(bucket.Do(r))
+		if reply.StatusCode == http.StatusOK && fakebucket.NameOf(r) != "" {
+			reply.Header.Set("X-Amz-Expiration", `expiry-date="Fri, 23 Dec 2033 00:00:00 GMT", rule-id="older"`)
+		}
+		return reply, nil
+	}
+}
+
+const (
+	ruleForOlderVersions = "<Rule><ID>older</ID><Status>Enabled</Status>" +
+		"<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></NoncurrentVersionExpiration></Rule>"
+	ruleForATag = "<Rule><ID>tagged</ID><Status>Enabled</Status><Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>" +
+		"<Expiration><Days>30</Days></Expiration></Rule>"
+)
+
+// Ceph announces a rule for older versions as an expiry of the current one.
+func TestTheRulesOutrankAnAnnouncedExpiry(t *testing.T) {
+	assert.InBubble(t, func(t *testing.T) {
+		bucket := newFake()
+		bucket.SetLifecycle(ruleForOlderVersions)
+		engine := open(t, fakeClient(announcing(bucket)), s3.Config{}).Kind("test")
+
+		bucket.TakeCounts()
+		for range 10 {
+			assert.Value(engine.Commit(t.Context(), "k", fenceOf(t, engine, "k"), record("{}")))
+		}
+		assert.Equal(t, bucket.TakeCounts(), counts{Get: 11, Put: 10})
+
+		// The user's client may tag what it writes, so the announcement can now be true.
+		bucket.SetLifecycle(ruleForOlderVersions + ruleForATag)
+		time.Sleep(time.Minute)
+		assert.ErrorIs(t, assert.Err(engine.Read(t.Context(), "k")), s3.ErrUnsafe)
+		assert.ErrorIs(t, tryOpen(t, announcing(bucket), s3.Config{}), s3.ErrUnsafe)
+	})
+}
+
 func TestOpenTakesNoInterferenceForAFalseCondition(t *testing.T) {
 	t.Parallel()
 	bucket, seen := newInstantFake(), newSeen()
@@ -193,7 +233,7 @@ func TestProcessesCreateAStoreAtOnce(t *testing.T) {
 
 		// One has found no format object, and lists the store only after another has written a key.
 		bucket.Restore(nil)
-		late := before(bucket, func(r *http.Request) bool { return r.URL.Query().Has("list-type") }, func() {
+		late := before(bucket, isListing, func() {
 			assert.Must(t, tryOpen(t, bucket.Do, s3.Config{}))
 			fill(t, kindOn(bucket.Do, realSize), "id", 1, 1)
 		})

@@ -95,7 +95,8 @@ type DB struct {
 // number of processes may open the same store, also at once.
 //
 // It fails with [ErrUnsafe] if the bucket would lose inputs. To find that out, it sends five requests, of which two are
-// writes that the server must refuse. Before it creates a store, it also writes, replaces and removes an object.
+// writes that the server must refuse. Before it creates a store, it also tries the server's ETags and races some writes,
+// on objects that it removes again.
 //
 // client keeps its region, endpoint, credentials and checksum settings, and you may go on using it. The store switches off
 // the SDK's retries for its own requests, and retries them itself.

@@ -42,6 +42,21 @@ func (b *Bucket) Walk(ctx context.Context, folder string, visit func([]Listed) e
 	})
 }
 
+// IsEmpty reports whether no object is in a folder or below it. A page can be empty and yet have a successor, as when it
+// covers only deleted objects of a versioned bucket.
+func (b *Bucket) IsEmpty(ctx context.Context, folder string) (bool, error) {
+	for from := ""; ; {
+		found, next, err := b.List(ctx, folder, from)
+		if err != nil || len(found) > 0 {
+			return false, err
+		}
+		if next == "" {
+			return true, nil
+		}
+		from = next
+	}
+}
+
 // Folders returns the names of the folders in folder.
 func (b *Bucket) Folders(ctx context.Context, folder string) (names []string, err error) {
 	err = EachPage(func(from string) (string, error) {

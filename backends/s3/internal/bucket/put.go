@@ -15,17 +15,7 @@ import (
 // proves nothing, because that attempt may be what has made it false.
 func (b *Bucket) Put(ctx context.Context, name, etag string, text []byte) (written Object, unsure bool, err error) {
 	reply, err := send(ctx, b, func(ctx context.Context) (*sdk.PutObjectOutput, error) {
-		request := &sdk.PutObjectInput{Bucket: &b.Name, Key: b.key(name), Body: bytes.NewReader(text)}
-		if etag == "" {
-			request.IfNoneMatch = aws.String("*")
-		} else {
-			request.IfMatch = &etag
-		}
-
-		reply, err := b.Client.PutObject(ctx, request, ownRetries)
-		if err == nil && aws.ToString(reply.ETag) == "" {
-			err = errNoETag
-		}
+		reply, err := b.upload(ctx, name, etag, text)
 		if err != nil && !isDefinite(err) {
 			unsure = true
 		}
@@ -35,6 +25,30 @@ func (b *Bucket) Put(ctx context.Context, name, etag string, text []byte) (writt
 		return Object{}, unsure, Refused(err)
 	}
 	return Object{ETag: *reply.ETag, Expires: expires(reply.Expiration)}, unsure, nil
+}
+
+func (b *Bucket) upload(ctx context.Context, name, etag string, text []byte) (*sdk.PutObjectOutput, error) {
+	request := &sdk.PutObjectInput{Bucket: &b.Name, Key: b.key(name), Body: bytes.NewReader(text)}
+	if etag == "" {
+		request.IfNoneMatch = aws.String("*")
+	} else {
+		request.IfMatch = &etag
+	}
+
+	reply, err := b.Client.PutObject(ctx, request, ownRetries)
+	if err == nil && aws.ToString(reply.ETag) == "" {
+		return nil, errNoETag
+	}
+	return reply, err
+}
+
+// TryCreate sends one write for an absent object, and reports whether the server has acknowledged it.
+func (b *Bucket) TryCreate(ctx context.Context, name string, text []byte) bool {
+	ctx, cancel := context.WithTimeout(ctx, b.Timeout)
+	defer cancel()
+
+	_, err := b.upload(ctx, name, "", text)
+	return err == nil
 }
 
 // MaxInterferences bounds how often a write is repeated because other requests for its object have interfered.
