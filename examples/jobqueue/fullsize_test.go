@@ -213,8 +213,8 @@ func TestThreeBusyProcessesFailNoCall(t *testing.T) {
 	})
 }
 
-// useOnly replaces the SDK's whole environment, so that the program can reach nothing but server.
-func useOnly(t *testing.T, server *seaweed.Server) {
+// useOnly replaces the SDK's whole environment, so that the program can reach nothing but endpoint.
+func useOnly(t *testing.T, endpoint string) {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
 		if strings.HasPrefix(name, "AWS_") {
@@ -224,7 +224,7 @@ func useOnly(t *testing.T, server *seaweed.Server) {
 
 	absent := filepath.Join(t.TempDir(), "absent")
 	for name, value := range map[string]string{
-		"AWS_ENDPOINT_URL":            server.Endpoint(),
+		"AWS_ENDPOINT_URL":            endpoint,
 		"AWS_REGION":                  "us-east-1",
 		"AWS_ACCESS_KEY_ID":           seaweed.AccessKey,
 		"AWS_SECRET_ACCESS_KEY":       seaweed.SecretKey,
@@ -245,7 +245,7 @@ func TestTheProgramRunsOnSeaweedFS(t *testing.T) {
 	server, err := seaweed.Start(bucketName)
 	assert.Must(t, err)
 	defer func() { assert.NoError(t, server.Stop()) }()
-	useOnly(t, server)
+	useOnly(t, server.Endpoint())
 
 	const output = `pushed job %[1]d: write to Ann
 pushed job %[2]d: write to Bob

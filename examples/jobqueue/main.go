@@ -13,9 +13,11 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net/http"
 	"os"
 	"time"
 
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
@@ -68,14 +70,26 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, bucket string, out io.Writer) error {
-	settings, err := config.LoadDefaultConfig(ctx)
+func newClient(ctx context.Context) (*sdk.Client, error) {
+	// The SDK keeps only 10 idle connections, so most batches of a busy program would have to open one.
+	transport := awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
+		t.MaxIdleConns, t.MaxIdleConnsPerHost = 256, 256
+	})
+
+	settings, err := config.LoadDefaultConfig(ctx, config.WithHTTPClient(transport))
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	// Servers other than AWS rarely have a host name for each bucket.
-	client := sdk.NewFromConfig(settings, func(o *sdk.Options) { o.UsePathStyle = o.BaseEndpoint != nil })
+	return sdk.NewFromConfig(settings, func(o *sdk.Options) { o.UsePathStyle = o.BaseEndpoint != nil }), nil
+}
+
+func run(ctx context.Context, bucket string, out io.Writer) error {
+	client, err := newClient(ctx)
+	if err != nil {
+		return err
+	}
 
 	db, err := s3.Open(ctx, client, bucket, s3.Config{})
 	if err != nil {
