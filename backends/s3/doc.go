@@ -23,8 +23,8 @@
 //
 // No lifecycle rule may delete the store's objects, because a key without its head looks new. [Open] refuses such a bucket.
 //
-// The store has been tested on SeaweedFS and on a fake of S3, and not yet on AWS. On Cloudflare R2, route each key to one
-// process. Google Cloud Storage is not supported.
+// The store has been tested on SeaweedFS, MinIO and a fake of S3, and not yet on AWS. MinIO must have only one server pool.
+// On Cloudflare R2, route each key to one process. Google Cloud Storage is not supported.
 //
 // The [manual] has the permissions, the requests and their cost, erasure, and how to restore a store.
 //

@@ -21,7 +21,7 @@ import (
 
 // Each operation runs once for each of its reads and each wrong answer that the read could get. The operation may fail,
 // but afterwards the key "k" must have its record and all its rows, and a sweeper must find it.
-func TestOneWrongAnswerDestroysNothing(t *testing.T) {
+func TestOneWrongAnswer_DestroysNothing(t *testing.T) {
 	t.Parallel()
 
 	var past storeWithAPast
