@@ -204,17 +204,3 @@ func TestEveryDuplicateIsConfirmed(t *testing.T) {
 		assert.ErrorIs(t, err, test.want)
 	}
 }
-
-func TestOnlyARationedEngineSlowsTheSweeper(t *testing.T) {
-	t.Parallel()
-	type embedding struct{ *outbox.Store[int] }
-	write, rationed := counter(outbox.Config{}), outbox.OnEngine[int](&hintedEngine{})
-
-	for _, table := range []outbox.Table[int]{rationed, embedding{rationed}} {
-		pause, _ := outbox.NewSweeper(write, table).Every.Start().Next(nil)
-		assert.Equal(t, pause.Truncate(15*time.Second), time.Minute)
-	}
-	for _, table := range []outbox.Table[int]{outbox.InMemory[int](), embedding{}} {
-		assert.Equal(t, outbox.NewSweeper(write, table).Every.IsZero(), true)
-	}
-}

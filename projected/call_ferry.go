@@ -97,6 +97,7 @@ func (b *bound[R, E, K, I, ID, S, O]) projectAsFollowUp(
 	}
 	if progress == callctx.Skipped {
 		releaseTicket()
+		b.leaveToSweepers(key)
 	}
 	return nil, ErrStillProjecting
 }

@@ -2,6 +2,7 @@ package projected
 
 import (
 	"context"
+	"time"
 
 	"github.com/goferry/goferry/internal/base/callctx"
 	"github.com/goferry/goferry/internal/base/pace"
@@ -13,6 +14,8 @@ type sweepValues struct {
 	// wiring is set while the sweeper lists the pending keys. The PendingKeys function of each view records the
 	// view's name in it.
 	wiring *wiring
+	// storePace is set while a sweeper without Every lists the pending keys.
+	storePace *storePace
 
 	// These fields are set in a visit.
 	pace   *pace.Pace    // enforces Sweeper.Rate; nil if the visit is not limited
@@ -31,6 +34,11 @@ func (v sweepValues) Preempted() <-chan struct{} {
 	}
 	return v.preempted.Done()
 }
+
+var _ callctx.Listing = sweepValues{}
+
+// ReportPause implements [callctx.Listing].
+func (v sweepValues) ReportPause(pause time.Duration) { v.storePace.report(pause) }
 
 // attachTo returns a context that carries v.
 func (v sweepValues) attachTo(ctx context.Context) context.Context {

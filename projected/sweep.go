@@ -20,12 +20,14 @@ package projected
 //  5. Each round also polls a few logs that are in backoff, to notice an operator's repair (sweep_poll.go).
 //  6. When the listing ends, the round forgets the keys that are no longer pending, calls OnRound
 //     (sweep_report.go) and pauses, longer on a busy store (sweep_busy.go). It does not wait for its visits.
+//  7. On a store whose listings are expensive, the pause is long, and the keys that are known to be unfinished
+//     are queued again without a listing (sweep_storepace.go).
 //
 // The states of a key:
 //
 //	State    Meaning                  Next
 //	unknown  not in sweep.keys        idle, when it is listed or woken
-//	idle     may be in backoff        queued, when it is listed or woken outside its backoff, or is due for a poll
+//	idle     may be in backoff        queued, when it is listed or woken outside its backoff, or is due for a poll or step 7
 //	                                  unknown, when a complete listing omits it or its backoff ended long ago
 //	queued   waits for a slot         running, when it is first in its queue and gets a slot
 //	                                  unknown, when a complete listing omits it and no visit was requested
@@ -67,11 +69,14 @@ func (s *Sweeper[K, ID]) Run(ctx context.Context) error {
 	s.current.Store(r)
 	defer s.current.Store(nil)
 
+	unsubscribe := s.subscribe(r.noteUnfinished)
+	defer unsubscribe()
+
 	// If ctx has already ended, there is no round at all.
 	err := schedule.Sleep(ctx, 0)
 	for err == nil {
 		pause := r.runRound()
-		r.reportDuring(func() { err = schedule.Sleep(ctx, pause) })
+		r.reportDuring(func() { err = r.waitForNextRound(pause) })
 	}
 
 	// Once the lock is taken, a concurrent Wake has either started its visit or will start none.
@@ -91,6 +96,7 @@ type sweep[K, ID comparable] struct {
 	backoff        schedule.Schedule // the delays after the failures of one key
 	pace           *pace.Pace        // enforces Rate
 	visits         sync.WaitGroup    // the goroutines of visits and polls
+	storePace      *storePace        // nil if Every is set
 	wiring         wiring
 	startsEarly    bool // A visit that has been queued for long may start without a slot: see sweep_early.go.
 	maxVisits      int  // the number of turns, or zero if visits need none: see sweep_turns.go
@@ -98,6 +104,8 @@ type sweep[K, ID comparable] struct {
 	// Only the rounds use these fields, and rounds do not overlap.
 	pauses      *schedule.Run // yields the next pause of Sweeper.Every
 	listTimeout time.Duration // how long the next listing may go without yielding a key
+
+	pauseAfterFailure time.Duration // the last pause at a store's pace if its listing had failed, and otherwise zero
 
 	// mu guards all fields below, including each keyEntry and visitQueue in them.
 	mu sync.Mutex
@@ -176,6 +184,9 @@ func (s *Sweeper[K, ID]) newSweep(ctx context.Context) *sweep[K, ID] {
 	r.listTimeout = r.Timeout
 	r.listingStuckAfter = r.Timeout
 	r.pace = pace.New(s.Rate)
+	if s.Every.IsZero() {
+		r.storePace = new(storePace)
+	}
 
 	options := fair.OptionsOf(ctx, s)
 	r.startsEarly = options.StartsEarly

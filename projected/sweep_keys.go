@@ -41,6 +41,10 @@ type keyEntry struct {
 	hasMore  bool // The last visit has asked for the next, to continue a backlog: see [fair.ErrMore].
 	listedIn int  // the number of the last round in which the key was listed or woken
 
+	// unfinished says that a visit, a Provided.Call or a Wake in backoff has left the key pending since it was last
+	// queued. It is set only at a store's pace: see sweep_storepace.go.
+	unfinished bool
+
 	queue    queueID    // the queue that the key waits in or has its slot from; meaningless while the key is idle
 	queuedAt time.Time  // when the key began to wait
 	slot     *fair.Slot // nil unless the key is running
@@ -80,6 +84,7 @@ func (r *sweep[K, ID]) wakeLocked(key K) {
 
 	e.woken = !r.inBackoffLocked(e)
 	if !e.woken {
+		e.unfinished = r.storePace.pause() > 0
 		return
 	}
 
@@ -113,9 +118,9 @@ func (r *sweep[K, ID]) forgetKeysLocked(listingComplete bool) {
 	r.compactQueuesLocked()
 }
 
-// isStaleLocked reports whether the key of e is still idle MaxBackoff after the end of its backoff.
+// isStaleLocked reports whether the key of e is still idle MaxBackoff after the end of its backoff, with no retry to come.
 func (r *sweep[K, ID]) isStaleLocked(e *keyEntry) bool {
-	return e.state == keyIdle && time.Since(r.backoffEndLocked(e)) > r.MaxBackoff
+	return e.state == keyIdle && !e.unfinished && time.Since(r.backoffEndLocked(e)) > r.MaxBackoff
 }
 
 // backOffLocked counts a failed visit and starts the key's next backoff, which lasts at least retryAfter.

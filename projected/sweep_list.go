@@ -22,6 +22,12 @@ const (
 // defaultPauses replaces a [Sweeper].Every that has no pauses.
 var defaultPauses = schedule.Spaced(time.Second).Jittered()
 
+// usualPause returns one of defaultPauses.
+func usualPause() time.Duration {
+	pause, _ := defaultPauses.Start().Next(nil)
+	return pause
+}
+
 // runRound lists the pending keys once, and returns the pause until the next round. Visits start while the
 // listing goes on, and runRound does not wait for them.
 func (r *sweep[K, ID]) runRound() time.Duration {
@@ -86,7 +92,7 @@ func (r *sweep[K, ID]) listKeys() (firstErr error) {
 		cancel(nil)
 	}()
 
-	listCtx := sweepValues{wiring: &r.wiring}.attachTo(ctx)
+	listCtx := sweepValues{wiring: &r.wiring, storePace: r.storePace}.attachTo(ctx)
 	for key, err := range r.list(listCtx) {
 		if err == nil {
 			longestWait = max(longestWait, time.Since(waitingSince))
@@ -130,7 +136,7 @@ func (r *sweep[K, ID]) handleListedKey(key K) (err error) {
 
 	r.listingProgress = time.Now()
 	r.counts.Listed++
-	if !isMine && r.rounds%ignoreShareEvery != 0 {
+	if !isMine && !r.ignoresShareLocked() {
 		r.counts.Left++
 		return nil
 	}
@@ -152,6 +158,14 @@ func (r *sweep[K, ID]) handleListedKey(key K) (err error) {
 	}
 	r.enqueueLocked(key, e)
 	return nil
+}
+
+// ignoresShareLocked reports whether this round also visits the keys of other processes.
+func (r *sweep[K, ID]) ignoresShareLocked() bool {
+	if r.storePace.pause() > 0 {
+		return r.rounds%pacedIgnoreShareEvery == 0
+	}
+	return r.rounds%ignoreShareEvery == 0
 }
 
 // countParked asks the store how many keys are parked, if the sweeper parks any.
@@ -193,14 +207,17 @@ func (r *sweep[K, ID]) nextPause() (pause time.Duration, err error) {
 	return max(pause, minPause), err
 }
 
-// defaultPause returns about a second, or more on a busy store. A listing that has failed may have missed keys that need
-// the sweeper, so it is repeated soon in either case.
+// defaultPause returns about a second, or more if the store is busy or has a pace of its own. A listing that has failed
+// may have missed keys that need the sweeper, so it is repeated soon in each case.
 func (r *sweep[K, ID]) defaultPause() time.Duration {
-	pause, _ := defaultPauses.Start().Next(nil)
+	pause := usualPause()
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
+	if r.storePace.pause() > 0 {
+		return r.pacedPauseLocked(pause)
+	}
 	if r.listingErr == nil && r.busy.isBusy() {
 		return busyPauseFactor * pause
 	}

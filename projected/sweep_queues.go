@@ -100,6 +100,7 @@ func (r *sweep[K, ID]) queueForLocked(e *keyEntry) queueID {
 // enqueueLocked adds key to the queue in which it belongs, and starts it at once if a slot is free.
 func (r *sweep[K, ID]) enqueueLocked(key K, e *keyEntry) {
 	e.state = keyQueued
+	e.unfinished = false
 	e.queue = r.queueForLocked(e)
 
 	q := &r.queues[e.queue]

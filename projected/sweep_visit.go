@@ -16,6 +16,7 @@ type visitResult struct {
 	found      recordState     // what the visit has read
 	done       bool            // Nothing is pending any more.
 	noBackoff  bool            // The visit ended with a conflict or with ErrBehind, neither of which is a failure.
+	settled    bool            // The visit has parked the key, or has lost a conflict to a writer that is now in charge.
 	hasMore    bool            // The visit has asked to continue a backlog: see [fair.ErrMore].
 	retryAfter time.Duration   // the delay that the visit's errors have asked for
 	stalls     []backends.Mark // the checkpoints at which the key's views have stalled
@@ -69,6 +70,7 @@ func (r *sweep[K, ID]) runVisit(key K, queue queueID, slot *fair.Slot, early boo
 			found:      found,
 			retryAfter: retryAfterOf(pending, err),
 			noBackoff:  failure.IsConflict(err) || errors.Is(err, ErrBehind),
+			settled:    failure.IsConflict(err) || errors.Is(err, ErrParked),
 		}
 		result.hasMore = errors.Is(err, fair.ErrMore)
 		return err
@@ -108,7 +110,12 @@ func (r *sweep[K, ID]) endVisit(key K, listingBegan time.Time, result visitResul
 		r.resetBackoffLocked(e)
 	}
 
+	if !result.done && !result.settled && r.storePace.pause() > 0 {
+		e.unfinished = true
+	}
+
 	switch {
+	case result.done && e.unfinished: // A Provided.Call has left the key pending during the visit.
 	case result.done:
 		delete(r.keys, key)
 	case result.noBackoff:
