@@ -12,6 +12,8 @@
 // [Orphans] also finds rows that have no log entry. Trimmed entries cannot be compared;
 // [Summary].Trimmed counts them.
 //
+// [Service] takes the definition of a service, so importing this package also compiles package goferry.
+//
 // # Repairs
 //
 // Rebuild writes missing rows and replaces wrong objects. It neither truncates a view nor rewinds a

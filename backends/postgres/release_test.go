@@ -28,7 +28,7 @@ func TestReleaseC609059(t *testing.T) {
 	t.Parallel()
 	db := fromRelease(t, "c609059")
 	storetest.FixtureRecords(t, db.Kind("default"), "c609059")
-	storetest.FixtureService(t, db)
+	servicetest.ResumeC609059(t, db)
 }
 
 func TestRelease39af6d8d(t *testing.T) {

@@ -46,8 +46,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goferry/goferry/audit"
+	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/backends/internal/storetest"
+	"github.com/goferry/goferry/projected"
 )
 
 // Options adapts the suite to an engine. The zero value is usable.
@@ -168,5 +171,14 @@ func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
 	storetest.InTx(t, storetest.Tables[Tx]{
 		Kind: tables.Kind, Insert: tables.Insert, Fail: tables.Fail,
 		Remove: tables.Remove, Rows: tables.Rows, Transactions: tables.Transactions,
-	})
+	}, rebuild)
+}
+
+// rebuild is a [storetest.Rebuild].
+func rebuild[R storetest.Ledger](
+	ctx context.Context, store R, view projected.LogView[R, string, string, storetest.LedgerLog],
+	find func(R, context.Context, string, []backends.At[string, storetest.Entry]) (map[string]bool, error), key string,
+) (wrong int, err error) {
+	summary, err := audit.Entries(store, view, find).Rebuild(ctx, audit.Keys(key))
+	return summary.Wrong(), err
 }

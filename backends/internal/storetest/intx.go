@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/failure"
@@ -36,12 +35,20 @@ type Tables[Tx any] struct {
 	Transactions func() uint64
 }
 
+// Rebuild audits the rows of key with audit.Entries, repairs them, and returns how many are still wrong. The caller of
+// [InTx] supplies it, because package audit would make every user of this package compile the service.
+type Rebuild[R any] func(
+	ctx context.Context, store R, view projected.LogView[R, string, string, LedgerLog],
+	find func(R, context.Context, string, []backends.At[string, Entry]) (map[string]bool, error), key string,
+) (wrong int, err error)
+
 // till is a store of logs with a view in a table.
 type till[Tx any] struct {
 	*durable.LogStore[string, int, string, Entry]
-	tables Tables[Tx]
-	refuse atomic.Pointer[func(id string) error] // What becomes of a row that was written.
-	fails  atomic.Bool                           // Whether a statement fails, of which show says nothing.
+	tables  Tables[Tx]
+	rebuild Rebuild[*till[Tx]]
+	refuse  atomic.Pointer[func(id string) error] // What becomes of a row that was written.
+	fails   atomic.Bool                           // Whether a statement fails, of which show says nothing.
 }
 
 func (s *till[Tx]) refusing(refuse func(id string) error) { s.refuse.Store(&refuse) }
@@ -68,7 +75,7 @@ type provided = projected.Provided[*backends.Error, string, Entry, string, int]
 
 // InTx checks laws ExactlyOnceInTx, JointCheckpoints and RecordedSkips. It has views that are written in
 // the transactions of a store, in a table that would show every row that is written twice.
-func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
+func InTx[Tx any](t *testing.T, tables Tables[Tx], rebuild Rebuild[*till[Tx]]) {
 	view := projected.InTx("rows", (*till[Tx]).show).Skipping()
 	write := projected.OnLogs(Entry.Ident,
 		func(sum int, e Entry, _ int64) (int, Entry, int, bool) { return sum + e.N, e, sum + e.N, true },
@@ -90,7 +97,7 @@ func InTx[Tx any](t *testing.T, tables Tables[Tx]) {
 		"what was lost":         shownAgain[Tx],
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := &till[Tx]{LogStore: durable.NewLog[string, int, string, Entry](tables.Kind(fmt.Sprintf("%x", name))), tables: tables}
+			s := &till[Tx]{LogStore: durable.NewLog[string, int, string, Entry](tables.Kind(fmt.Sprintf("%x", name))), tables: tables, rebuild: rebuild}
 			s.refusing(accept)
 			if name != "what was there before" {
 				mustRegister(t, s, "rows")
@@ -293,9 +300,9 @@ func shownAgain[Tx any](t *testing.T, s *till[Tx], write provided) {
 		}
 		return found, nil
 	}
-	view := audit.Entries(s, projected.InTx("rows", (*till[Tx]).show), find)
+	view := projected.InTx("rows", (*till[Tx]).show)
 	rebuild = func() {
-		assert.NoError(t, assert.Err(view.Rebuild(t.Context(), audit.Keys("k"))))
+		assert.NoError(t, assert.Err(s.rebuild(t.Context(), s, view, find, "k")))
 	}
 	rebuild()
 	s.wantRows(t, "k", 1, 4, 2, 3, 5)

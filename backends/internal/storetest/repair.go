@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/goferry/goferry/audit"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/durable"
 	"github.com/goferry/goferry/projected"
@@ -31,18 +30,18 @@ func repairedUnderLoad[Tx any](t *testing.T, s *till[Tx], write provided) {
 		}
 		return restore(s, ctx, key, log, ids)
 	}
-	rows := audit.Entries(s, view, func(s *till[Tx], _ context.Context, key string, _ []backends.At[string, Entry]) (map[string]bool, error) {
+	find := func(s *till[Tx], _ context.Context, key string, _ []backends.At[string, Entry]) (map[string]bool, error) {
 		found := map[string]bool{}
 		for _, id := range s.tables.Rows(t, key) {
 			found[id] = true
 		}
 		return found, nil
-	})
+	}
 	var rebuilds sync.WaitGroup
 	for range 4 {
 		rebuilds.Go(func() {
-			if sum, err := rows.Rebuild(t.Context(), audit.Keys(key)); err != nil || sum.Wrong() != 0 {
-				t.Errorf("got %v, %v, want the row repaired", sum, err)
+			if wrong, err := s.rebuild(t.Context(), s, view, find, key); err != nil || wrong != 0 {
+				t.Errorf("got %d wrong rows, %v, want the row repaired", wrong, err)
 			}
 		})
 	}

@@ -1,4 +1,4 @@
-package storetest
+package servicetest
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/internal/assert"
@@ -35,12 +36,12 @@ func fixtureBank(mail func(context.Context, goferry.Entry[transfer]) error) gofe
 	return d
 }
 
-// FixtureService resumes the service that commit c609059 wrote. It has a rejection and a pending
+// ResumeC609059 resumes the service that commit c609059 wrote. It has a rejection and a pending
 // message (alice), a trimmed key of state version 0 (bob), and a key of version 1 whose subscription
 // is blocked (carol).
-func FixtureService(t *testing.T, db goferry.DB) {
+func ResumeC609059(t *testing.T, db goferry.DB) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	if log, err := db.Kind("bank").ReadLog(ctx, "carol", nil); err != nil || !strings.Contains(fmt.Sprint(log.Marks), "the mailbox is full") {
 		t.Errorf("got the checkpoints %+v, %v, want the stored cause of the stall", log.Marks, err)
