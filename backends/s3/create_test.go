@@ -148,12 +148,15 @@ func repeatingItsAnswers(bucket *fakebucket.Bucket) fakebucket.Func {
 	return func(r *http.Request) (*http.Response, error) {
 		again := copies(r)
 		content := assert.Value(io.ReadAll(again(r.Context()).Body))
+		reply := assert.Value(bucket.Do(again(r.Context())))
 
-		stored, exists := bucket.Objects()[fakebucket.NameOf(r)]
-		if exists && bytes.Equal(stored, content) && strings.Contains(r.URL.Path, "/probe") {
-			r.Header.Del("If-None-Match")
+		isTrial := r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/probe")
+		if isTrial && bytes.Equal(bucket.Objects()[fakebucket.NameOf(r)], content) {
+			reply.StatusCode = http.StatusOK
+			reply.Header.Set("ETag", fmt.Sprintf(`"%x"`, md5.Sum(content)))
+			rewrite(reply, func([]byte) []byte { return nil })
 		}
-		return bucket.Do(again(r.Context()))
+		return reply, nil
 	}
 }
 

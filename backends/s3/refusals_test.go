@@ -174,7 +174,7 @@ func TestAShortOutageOfMinIOFailsNoInput(t *testing.T) {
 	})
 }
 
-// 50 keys get 75 inputs a second, on a server that takes ten writes a second. Unless the lanes slow down, a quarter fail.
+// 50 keys get 75 inputs a second, on a server that takes ten writes a second. Unless the lanes slow down, over half fail.
 func TestTheLanesSlowDownForABusyMinIO(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		const inputs = 900
