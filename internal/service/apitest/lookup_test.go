@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/service/memengine"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 func TestEventNames(t *testing.T) {
@@ -65,6 +66,10 @@ func TestListKeysReadsOnlyItsPage(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, _ goferry.DB) {
 		db := countingReads{memengine.New(), new(atomic.Int64)}
 		s := open(t, db, bank())
+
+		// settle waits only for pending keys. A late search for timers, or a visit to a key that the first scan has seen in
+		// the middle of its commit, would read beside ListKeys.
+		arrange.AwaitFirstSweep()
 
 		for i := range 300 {
 			submit(t, s, fmt.Sprintf("%03d", i), 1, Deposit{1}, nil)
