@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 // forNow makes its cause transient, as a full outbox does with the error of another input's row.
@@ -44,20 +44,17 @@ func TestIsBadInput(t *testing.T) {
 // A read that fails for one ID fails its whole batch, which may also have the retry of a stored input.
 func TestTheErrorOfSeveralInputsBlamesNone(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		lanes := ferry.PerKey(ferry.Config{Linger: time.Second, Values: ferry.NoValues}, func(int) int { return 0 }, func(context.Context, int, []int) ([]int, error) {
+		lanes := ferry.PerKey(ferry.Config{Linger: arrange.Linger, Values: ferry.NoValues}, func(int) int { return 0 }, func(context.Context, int, []int) ([]int, error) {
 			return nil, &backends.Error{Op: "read", Class: backends.ErrRefused, Err: backends.ErrInvalid}
 		})
 		defer func() { assert.NoError(t, lanes.Close(t.Context())) }()
 
-		errs := make(chan error, 2)
-		for input := range 2 {
-			go func() { errs <- assert.Err(lanes.Submit(t.Context(), input)) }()
-		}
-		for range 2 {
-			err := <-errs
+		submit := func(input int) {
+			_, err := lanes.Submit(t.Context(), input)
 			assert.ErrorIs(t, err, backends.ErrInvalid)
 			assert.Equal(t, failure.IsBadInput(err), false)
 		}
+		arrange.OneBatch(t, func() { submit(0) }, func() { submit(1) })
 
 		assert.Equal(t, failure.IsBadInput(assert.Err(lanes.Submit(t.Context(), 0))), true)
 	})

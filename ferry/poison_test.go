@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/internal/testenv/traffic"
 	"github.com/goferry/goferry/schedule"
 )
@@ -98,7 +99,7 @@ func TestPoisonAcrossKeys_APipelineFailsOnlyForThePoisonKey(t *testing.T) {
 			if rejected == "read" {
 				getMany = picky.getMany
 			}
-			cfg := ferry.Config{MaxInFlight: 2, MaxBatch: 100, Linger: ms, Values: ferry.NoValues}
+			cfg := ferry.Config{MaxInFlight: 2, MaxBatch: 100, Linger: arrange.Linger, Values: ferry.NoValues}
 			env := sharedRequests{ferry.Lookup(cfg, getMany), ferry.Keyless(cfg, picky.putOrDivide)}
 			lanes := ferry.PerKey(ferry.Config{MaxInFlight: 256, Values: ferry.NoValues}, same, write.Provide(env).Call)
 

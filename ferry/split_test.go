@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 var errTooMuch = failure.New("too much")
@@ -40,9 +41,8 @@ func TestPoisonIsolation_ABadInputFailsAlone(t *testing.T) {
 		rapid.SyncTest(t, func(t *rapid.T) {
 			var log []int
 			calls := 0
-			f := ferry.PerKey(ferry.Config{Values: ferry.NoValues}, func(int) int { return 1 }, func(_ context.Context, _ int, places []int) ([]int, error) {
+			f := ferry.PerKey(ferry.Config{Linger: arrange.Linger, Values: ferry.NoValues}, func(int) int { return 1 }, func(_ context.Context, _ int, places []int) ([]int, error) {
 				calls++
-				time.Sleep(time.Nanosecond) // Until all inputs have come.
 				bad := slices.IndexFunc(places, func(i int) bool { return inputs[i] == "bad" })
 				worse := slices.ContainsFunc(places, func(i int) bool { return inputs[i] == "worse" })
 				if bad >= 0 || worse || len(log)+len(places) > room {
@@ -73,8 +73,7 @@ func TestPoisonIsolation_ABadInputFailsAlone(t *testing.T) {
 				t.Fatalf("got log %v, want %v", log, want)
 			}
 			n := len(inputs)
-			// The first batch may have been sent before the other inputs came.
-			if most := min(2*n-1, 2*bad*(bits.Len(uint(n))+1)) + 2; calls > most {
+			if most := min(2*n-1, 1+2*bad*(bits.Len(uint(n))+1)); calls > most {
 				t.Fatalf("got %d calls for %d inputs, %d of them bad, want at most %d", calls, n, bad, most)
 			}
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/store/lanedefaults"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -124,7 +125,7 @@ func TestShrinkingBatches_GrowAgainAfterATimeout(t *testing.T) {
 			var cost atomic.Int64
 			cost.Store(int64(each))
 			var sizes []int
-			f := openPerKey(t, ferry.Config{Linger: time.Millisecond}, func(int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
+			f := openPerKey(t, ferry.Config{Linger: arrange.Linger}, func(int) int { return 0 }, func(_ context.Context, _ int, inputs []int) ([]int, error) {
 				sizes = append(sizes, len(inputs))
 				took := time.Duration(cost.Load()) * time.Duration(len(inputs))
 				if time.Sleep(took); took > 22*time.Second {

@@ -11,6 +11,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -44,7 +45,7 @@ func TestPoisonAcrossKeys_RetriesGetPastARefusalThatDoesNotSplit(t *testing.T) {
 func TestPoisonAcrossKeys_AFoldResolvesARefusalThatDoesNotSplit(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		writes := map[int]int{}
-		cfg := ferry.Config{MaxInFlight: 1, Linger: ms, Values: ferry.NoValues}
+		cfg := ferry.Config{MaxInFlight: 1, Linger: arrange.Linger, Values: ferry.NoValues}
 		putEach := func(_ context.Context, keys []int) ([]int, error) {
 			for _, key := range slices.Sorted(slices.Values(keys)) {
 				if key == poison {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 // ofTenant returns the context of a request that has its own pointer to the number of its tenant.
@@ -32,16 +33,15 @@ func submitTogether(t *testing.T, f *writer, callers ...context.Context) []int {
 	t.Helper()
 	outs := make([]int, len(callers))
 
-	var all sync.WaitGroup
+	var calls []func()
 	for i, ctx := range callers {
-		all.Go(func() {
+		calls = append(calls, func() {
 			var err error
 			outs[i], err = f.Submit(ctx, i)
 			assert.NoError(t, err)
 		})
-		synctest.Wait()
 	}
-	all.Wait()
+	arrange.OneBatch(t, calls...)
 	return outs
 }
 
@@ -50,7 +50,7 @@ func TestChosenValues_PerKeyCanKeepTheFirstCallers(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		first, second := ofTenant(t, 7), ofTenant(t, 7)
 		noKey := func(int) struct{} { return struct{}{} }
-		config := ferry.Config{Linger: ms, Values: ferry.FirstCaller}
+		config := ferry.Config{Linger: arrange.Linger, Values: ferry.FirstCaller}
 		f := ferry.PerKey(config, noKey, func(ctx context.Context, _ struct{}, inputs []int) ([]int, error) {
 			assert.Equal(t, ctx.Value(tag{}), first.Value(tag{}))
 			return tenantOf(ctx, inputs)
@@ -108,7 +108,7 @@ func TestChosenValues_LoadDoesNotChangeThem(t *testing.T) {
 func TestChosenValues_TheCallersCancellationIsNoValue(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		request, cancel := context.WithCancelCause(tagged("acme"))
-		f := openKeyless(t, ferry.Config{Linger: ms, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
+		f := openKeyless(t, ferry.Config{Linger: arrange.Linger, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
 			cancel(errBoom)
 			synctest.Wait()
 
@@ -131,7 +131,7 @@ func TestChosenValues_TheCallersCancellationIsNoValue(t *testing.T) {
 
 func TestChosenValues_EachPartOfASplitBatchHasItsOwn(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := openKeyless(t, ferry.Config{Linger: ms, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
+		f := openKeyless(t, ferry.Config{Linger: arrange.Linger, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
 			if len(inputs) > 2 {
 				return nil, &divisible{culprit: -1}
 			}
@@ -147,7 +147,7 @@ func TestChosenValues_EachPartOfASplitBatchHasItsOwn(t *testing.T) {
 func TestChosenValues_ReentryIsRefusedWithoutThem(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		var outer *writer
-		inner := openKeyless(t, ferry.Config{Linger: ms, Values: ferry.NoValues}, func(ctx context.Context, inputs []int) ([]int, error) {
+		inner := openKeyless(t, ferry.Config{Linger: arrange.Linger, Values: ferry.NoValues}, func(ctx context.Context, inputs []int) ([]int, error) {
 			assert.Equal(t, len(inputs), 2)
 			return inputs, assert.Err(outer.Submit(ctx, 1))
 		})
@@ -173,7 +173,7 @@ func TestChosenValues_StagesDoNotMultiplyLookups(t *testing.T) {
 		var first *writer
 		for range 3 {
 			next := first
-			first = openKeyless(t, ferry.Config{Linger: ms, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
+			first = openKeyless(t, ferry.Config{Linger: arrange.Linger, Values: ferry.FirstCaller}, func(ctx context.Context, inputs []int) ([]int, error) {
 				before := asked.Load()
 				assert.Equal(t, ctx.Value(tag{}), "acme")
 				lookups = append(lookups, asked.Load()-before)

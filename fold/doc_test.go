@@ -5,12 +5,12 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -209,15 +209,15 @@ func TestAWithdrawalAheadOfTheFirstChangeStaysRejected(t *testing.T) {
 func TestTheWithdrawalOfASeparateSubmitIsDecidedAgain(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		account := &cell[balance]{repliesToLose: 1}
-		config := ferry.Config{Linger: time.Second, Values: ferry.NoValues}
+		config := ferry.Config{Linger: arrange.Linger, Values: ferry.NoValues}
 		lanes := ferry.PerKey(config, func(payment) string { return "k" }, onCell(post).Provide(account).Call)
 
+		var calls []func()
 		for _, p := range depositWithdrawDeposit {
-			go func() { assert.NoError(t, assert.Err(lanes.Submit(context.Background(), p))) }()
-			synctest.Wait()
+			calls = append(calls, func() { assert.NoError(t, assert.Err(lanes.Submit(t.Context(), p))) })
 		}
+		arrange.OneBatch(t, calls...)
 		assert.Must(t, lanes.Close(t.Context()))
-		synctest.Wait()
 
 		assert.EqualSlices(t, account.record.ids, []int{1, 3, 2})
 	})

@@ -3,12 +3,12 @@ package outbox_test
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -16,7 +16,7 @@ func TestLanesByHandRefuseOnlyTheEmptyID(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		write := shopOf(changeThenCheck, outbox.Config{})
 		table := outbox.InMemory[slip]()
-		lanes := ferry.PerKey(ferry.Config{Linger: time.Millisecond, Values: ferry.NoValues}, func(order) string { return "k" }, write.Provide(table).Call)
+		lanes := ferry.PerKey(ferry.Config{Linger: arrange.Linger, Values: ferry.NoValues}, func(order) string { return "k" }, write.Provide(table).Call)
 		defer lanes.Close(t.Context())
 
 		outcomes, errs := lanes.SubmitAll(t.Context(), []order{bolts("a", 1), bolts("", 5), bolts("", -50), bolts("", 7), bolts("b", 1)})

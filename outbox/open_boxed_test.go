@@ -14,6 +14,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 )
@@ -23,8 +24,8 @@ import (
 func TestEachCallerGetsItsOwnResultFromAHangingView(t *testing.T) {
 	t.Parallel()
 	tests := map[string]ferry.Config{
-		"before the caller's deadline": {Linger: time.Millisecond, StallAfter: 20 * time.Second},
-		"when the batch is overdue":    {Linger: time.Millisecond, BatchTimeout: time.Second},
+		"before the caller's deadline": {Linger: arrange.Linger, StallAfter: 20 * time.Second},
+		"when the batch is overdue":    {Linger: arrange.Linger, BatchTimeout: time.Second},
 	}
 
 	for name, lanes := range tests {
@@ -62,7 +63,7 @@ func TestACallerMayReuseItsSliceAfterATimeout(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				return callers[0]
 			}
-			lanes := ferry.Config{Linger: time.Millisecond, Values: lateStart}
+			lanes := ferry.Config{Linger: arrange.Linger, Values: lateStart}
 			o := newLedger(t, newTable(), outbox.Config{}).open(outbox.Options{Lanes: lanes})
 
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -85,7 +86,7 @@ func TestInputErrorsOfATableFailTheWholeBatch(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		table := newTable()
 		table.swapFault = func() error { return ferry.InputErrors{nil, errDown} }
-		o := newLedger(t, table, outbox.Config{}).open(outbox.Options{Lanes: ferry.Config{Linger: time.Millisecond}})
+		o := newLedger(t, table, outbox.Config{}).open(outbox.Options{Lanes: ferry.Config{Linger: arrange.Linger}})
 
 		outcomes, errs := o.SubmitAll(t.Context(), payments(0, 2))
 

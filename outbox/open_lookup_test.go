@@ -8,13 +8,14 @@ import (
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 )
 
 // openUnswept returns an outbox of l whose sweeper has made its only listing. It needs virtual time.
 func (l ledger) openUnswept() openLedger {
 	o := l.open(outbox.Options{SweepEvery: 24 * time.Hour})
-	synctest.Wait()
+	arrange.AwaitFirstSweep()
 	return o
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 )
@@ -151,7 +152,7 @@ func TestAnOpenOutbox_AnEmptyKeyOrIDFailsAlone(t *testing.T) {
 		l := newLedger(t, newTable(), outbox.Config{})
 		keys := []string{"k", ""}
 		keyOf := func(p Payment) string { return keys[p.Call] }
-		o := outboxtest.Open(t, l.write, l.table, keyOf, outbox.Options{Lanes: ferry.Config{Linger: time.Millisecond}})
+		o := outboxtest.Open(t, l.write, l.table, keyOf, outbox.Options{Lanes: ferry.Config{Linger: arrange.Linger}})
 
 		_, errs := o.SubmitAll(t.Context(), []Payment{{ID: "a"}, {}, {}, {ID: "b"}, {ID: "c", Call: 1}, {ID: "d", Call: 1}})
 		assert.NoError(t, errors.Join(errs[0], errs[3]))
@@ -176,7 +177,7 @@ func TestAnOpenOutbox_AnEmptyKeyOrIDFailsAlone(t *testing.T) {
 func TestAnInputWhoseIDPanicsFailsAlone(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		write := outbox.New(func(p Payment) string { return p.ID[:1] }, outboxtest.Book, outbox.Config{})
-		o := outboxtest.Open(t, write, newTable(), keyK, outbox.Options{Lanes: ferry.Config{Linger: time.Millisecond}})
+		o := outboxtest.Open(t, write, newTable(), keyK, outbox.Options{Lanes: ferry.Config{Linger: arrange.Linger}})
 
 		_, errs := o.SubmitAll(t.Context(), []Payment{{ID: "a"}, {}, {ID: "b"}})
 		assert.NoError(t, errors.Join(errs[0], errs[2]))

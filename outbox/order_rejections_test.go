@@ -6,18 +6,18 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 )
 
 // lingering lets the inputs of a call share a batch.
-var lingering = outbox.Options{Lanes: ferry.Config{Linger: time.Millisecond}}
+var lingering = outbox.Options{Lanes: ferry.Config{Linger: arrange.Linger}}
 
 // overdrafts returns the payments from to to-1, each of which takes a cent.
 func overdrafts(from, to int) []Payment {
@@ -162,7 +162,7 @@ func TestRejectionsTakeLessThan10kB(t *testing.T) {
 
 func TestABatchRemembersAllItsRejections(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		o := newLedger(t, newTable(), outbox.Config{}).open(outbox.Options{Lanes: ferry.Config{Linger: time.Millisecond, MaxBatch: 500}})
+		o := newLedger(t, newTable(), outbox.Config{}).open(outbox.Options{Lanes: ferry.Config{Linger: arrange.Linger, MaxBatch: 500}})
 		chunk := append(overdrafts(0, 400), Payment{ID: "top-up", Cents: 1000})
 
 		rejectionsOf(o.SubmitInOrder(t.Context(), chunk))
@@ -276,7 +276,7 @@ func TestAStoredRejectionLeavesNoTraceInTheState(t *testing.T) {
 
 	for _, size := range []int{1, 2, 3, len(chunk)} {
 		assert.RunInBubble(t, fmt.Sprint("batches of ", size), func(t *testing.T) {
-			options := outbox.Options{Lanes: ferry.Config{Linger: time.Millisecond, MaxBatch: size}}
+			options := outbox.Options{Lanes: ferry.Config{Linger: arrange.Linger, MaxBatch: size}}
 			o := outboxtest.Open(t, shopOf(changeThenCheck, outbox.Config{}), outbox.InMemory[slip](), keyK, options)
 
 			for range 2 {

@@ -13,6 +13,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -64,7 +65,7 @@ func TestARivalsInputWithTheSameIDMisleadsNoSingleCaller(t *testing.T) {
 		rival := func() { l.mustCall(Payment{ID: "order", Cents: -10}, Payment{ID: "other", Cents: -1000}) }
 		o := l.overtakenBy(backends.ErrUnknown, rival).open(lingering)
 
-		submitTogether(
+		arrange.OneBatch(t,
 			func() { assert.Value(o.Submit(t.Context(), Payment{ID: "order", Cents: -80})) },
 			func() { assert.Value(o.Submit(t.Context(), Payment{ID: "x", Cents: -50})) },
 		)

@@ -3,14 +3,13 @@ package outbox_test
 import (
 	"context"
 	"slices"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -51,16 +50,6 @@ var wrappers = map[string]func([]Payment) []Payment{
 	},
 }
 
-// submitTogether makes each call in a goroutine of its own, in this order, and within one linger.
-func submitTogether(calls ...func()) {
-	var callers sync.WaitGroup
-	for _, call := range calls {
-		callers.Go(call)
-		time.Sleep(time.Microsecond)
-	}
-	callers.Wait()
-}
-
 func TestAMixedBatchKeepsEachCallersPromise(t *testing.T) {
 	for name, wrap := range wrappers {
 		assert.RunInBubble(t, name, func(t *testing.T) {
@@ -69,7 +58,7 @@ func TestAMixedBatchKeepsEachCallersPromise(t *testing.T) {
 
 			var imported, single error
 			mixed := func() {
-				submitTogether(
+				arrange.OneBatch(t,
 					func() { imported = rejectionsOf(lanes.SubmitInOrder(ctx, []Payment{{ID: "line", Cents: -5}}))[0] },
 					func() { assert.Value(lanes.Submit(ctx, Payment{ID: "nothing"})) },
 					func() { single = assert.Value(lanes.Submit(ctx, Payment{ID: "single", Cents: -5})).Result.Rejection },
@@ -99,7 +88,7 @@ func TestSingleCallersStoreNoOrder(t *testing.T) {
 			for _, p := range []Payment{{ID: "a", Cents: 1}, {ID: "old", Cents: 1}, {ID: "x", Cents: -9}, {ID: "nothing"}, {ID: "b", Cents: 9}} {
 				calls = append(calls, func() { assert.Value(lanes.Submit(t.Context(), p)) })
 			}
-			submitTogether(calls...)
+			arrange.OneBatch(t, calls...)
 
 			assert.Equal(t, l.record().State.Cents, 2) // The lost write has pushed the duplicate out of the window.
 			assert.NotContains(t, table.body(), `"order"`)
@@ -120,7 +109,7 @@ func TestInputsThatAWrapperHasMadeAreNotReordered(t *testing.T) {
 		defer lanes.Close(t.Context())
 
 		submit := func() { assert.ErrorContains(t, assert.Err(lanes.Submit(t.Context(), Payment{})), "behind later ones") }
-		submitTogether(submit, submit, submit, submit)
+		arrange.OneBatch(t, submit, submit, submit, submit)
 
 		assert.Equal(t, l.record().State.Cents, 10)
 		assert.NotContains(t, table.body(), `"order"`)

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -62,7 +62,7 @@ func TestTheTableDecidesTheWrites(t *testing.T) {
 		"by hand": func(t *testing.T, on table) { newLedger(t, on, outbox.Config{}).mustCall(payIn) },
 		"Open": func(t *testing.T, on table) {
 			opened := newLedger(t, on, outbox.Config{}).open(outbox.Options{})
-			synctest.Wait() // Between two writes, the sweeper's first scan would project the row too.
+			arrange.AwaitFirstSweep() // Between two writes, the sweeper's first scan would project the row too.
 
 			assert.Value(opened.Submit(t.Context(), payIn))
 		},

@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/store/lanedefaults"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -168,7 +169,7 @@ func TestAwaitedProjections_ASlowView(t *testing.T) {
 
 func TestHangingViews_AnImpatientCallerAffectsOnlyItself(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := lanesOf(t, ferry.Config{Linger: time.Millisecond}, 1, viewCall(func(ctx context.Context, _ int) error { return schedule.Sleep(ctx, 10*time.Second) }))
+		f := lanesOf(t, ferry.Config{Linger: arrange.Linger}, 1, viewCall(func(ctx context.Context, _ int) error { return schedule.Sleep(ctx, 10*time.Second) }))
 		go wantCommitted(t, f, time.Second, 1, 2)
 		if out, err := f.Submit(t.Context(), 3); out.Status != projected.Projected {
 			t.Errorf("got %+v, %v, want it projected", out, err)
@@ -216,7 +217,7 @@ func TestHangingViews_WrappedCalls(t *testing.T) {
 // The step gives inputs with one ID different results, so only their positions tell them apart.
 func TestHangingViews_EveryInputGetsItsOwnResult(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
-		f := lanesOf(t, ferry.Config{Linger: time.Millisecond}, 1, viewCall(hanging(t, true)))
+		f := lanesOf(t, ferry.Config{Linger: arrange.Linger}, 1, viewCall(hanging(t, true)))
 		wantCommitted(t, f, 5*time.Second, 1, 1+sameID, 2)
 	})
 }

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/base/fair"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -45,7 +45,7 @@ func TestASlowVisitFreesItsSlotForTheNextKey(t *testing.T) {
 		s.add("listed 1", "a")
 		s.add("listed 2", "a")
 		sweep(t, sweeper)
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 
 		for _, key := range []string{"woken 1", "woken 2", "woken 3"} {
 			s.add(key, "a")

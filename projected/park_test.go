@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends"
@@ -17,6 +16,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -321,7 +321,7 @@ func TestWhatIsKeptOfARefusal(t *testing.T) {
 		sweeper := projected.NewSweeper(hang, g, (*gallery).PendingKeys)
 		sweeper.Park.Tries = 1
 		stop := sweep(t, sweeper)
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		stop()
 		assert.Equal(t, refusalOf(t, g).Cause, "00 "+strings.Repeat("é", 98))
 	})
@@ -377,7 +377,7 @@ func TestRefusalsOutOfOrder(t *testing.T) {
 		sweeper.Park.Tries = 1
 		sweeper.OnVisit = func(_ string, _ projected.Projection[string], err error) { told.add(err) }
 		stop := sweep(t, sweeper)
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		stop()
 		assert.Equal(t, fmt.Sprint(told.list()), fmt.Sprintf("[%v\n%v]", errFrame, full))
 	})

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends/memory"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -63,7 +63,7 @@ func TestBlockedKeysArePolledInTurn(t *testing.T) {
 			mustCall(t, stock.Fold.Provide(s).Call, fmt.Sprint(key), postings(0, 1))
 		}
 		sweep(t, s.hourly(onShelf.Strict()))
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		store.reads.Store(0)
 		pass(10 * time.Second)
 		assert.Equal(t, store.reads.Load(), 80)
@@ -81,7 +81,7 @@ func TestRetriesOfSkippedEntriesYieldToCalls(t *testing.T) {
 		s.failing(healthy)
 		time.Sleep(time.Minute)
 		sweep(t, projected.NewSweeper(write, s, onShelf.PendingKeys))
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		if got, err := write.Provide(s).Call(t.Context(), "k", postings(20, 21)); err != nil || got[0].Status != projected.Projected {
 			t.Errorf("got %v, %v, want it projected", got, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/internal/testenv/reused"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
@@ -51,7 +52,7 @@ func TestWakeKeepsACopyOfItsKey(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { _ = sweeper.Run(ctx) })
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 
 		for range 2 { // The second asks for another visit, after the one that is running.
 			var request reused.Request

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -165,7 +166,7 @@ func TestAWokenKeyThatIsNotPendingIsNoSignOfAWriter(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		sweeper := projected.NewSweeper(whole(0), newStore(), (*store).PendingKeys)
 		rounds := sweepAsConfigured(t, sweeper)
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 
 		sweeper.Wake("k")
 		wantRounds(t, rounds, time.Minute, 50, 76)

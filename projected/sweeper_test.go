@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -72,7 +73,7 @@ func TestSweeperFinishesWhatIsPending(t *testing.T) {
 		}
 		sweeper := projected.NewSweeper(perRow(0), s, (*store).PendingKeys)
 		sweep(t, sweeper)
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		for i := range 20 {
 			assert.EqualSlices(t, s.rows[fmt.Sprint("k", i)], []string{"a", "b"})
 		}
@@ -212,7 +213,7 @@ func TestVisitIsOneAttempt(t *testing.T) {
 		s.add("k", "a")
 		s.on = each("project", refused)
 		sweep(t, projected.NewSweeper(whole(50), s, (*store).PendingKeys))
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		wantOps(t, s, "list", "read", "project")
 	})
 }
@@ -456,7 +457,7 @@ func TestFinishedElsewhereIsForgotten(t *testing.T) {
 		sweeper.MinBackoff, sweeper.MaxBackoff = time.Hour, time.Hour
 		sweeper.OnVisit = func(string, projected.Projection[string], error) { visits.Add(1) }
 		sweep(t, sweeper)
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		mustResume(t, perRow(0).Provide(s).Resume, "k")
 		time.Sleep(2 * time.Second)
 		s.add("k", "b")
@@ -482,7 +483,7 @@ func TestFinishedElsewhereDoesNotWait(t *testing.T) {
 			s.add(key, "x")
 		}
 		sweep(t, sweeper)
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		mustResume(t, whole(0).Provide(s).Resume, "b")
 		pass(time.Second)
 		if got := waiting.list(); !slices.Equal(got, []int{2, 1}) {
@@ -515,7 +516,7 @@ func TestStrangeKeys(t *testing.T) {
 		var told error
 		sweeper.OnRound = func(_ projected.Round, err error) { told = err }
 		sweep(t, sweeper)
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		assert.EqualSlices(t, s.views["k"], []string{"a"})
 		if told == nil || !strings.Contains(told.Error(), "NaN") {
 			t.Errorf("was told %v, want the key", told)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goferry/goferry/backends"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -69,7 +70,7 @@ func TestCallsDoNotEachWaitForAHungVisit(t *testing.T) {
 		s.commitOnly(t, 0, 1)
 		write := stockOn(guardedView(func(ctx context.Context, _ shelfRows) error { return schedule.Sleep(ctx, time.Hour) }))
 		sweep(t, projected.NewSweeper(write, s, onShelf.PendingKeys))
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		for i, want := range []time.Duration{5 * time.Second, 0, 0} {
 			began := time.Now()
 			got, err := write.Provide(s).Call(t.Context(), "k", postings(i+1, i+2))

@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/backends/internal/storetest"
 	"github.com/goferry/goferry/backends/postgres"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/internal/testenv/proxy"
 	"github.com/goferry/goferry/projected"
 )
@@ -74,7 +75,7 @@ func countTrips(t *testing.T, d goferry.Definition[int, note, note], command not
 		var sent statements
 		pool := newPool(t, server.ConnString("postgres"), func(c *pgxpool.Config) { c.ConnConfig.Tracer = &sent })
 		s := assert.Value(goferry.Open(t.Context(), open(t, pool, config), d))
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 
 		for id := range times {
 			sent.trips.Store(0)

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/suites/outboxtest"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 	"github.com/goferry/goferry/projected"
 )
@@ -42,7 +43,7 @@ func withTripCounter(t *testing.T, storeOf receiptsOf, poolSize int32, test func
 func (c *tripCounter) wantPerBatch(t *testing.T, want int64, pay func(id string)) {
 	t.Helper()
 	const warmUp = 2
-	synctest.Wait()
+	arrange.AwaitFirstSweep()
 
 	var trips []int64
 	for id := range warmUp + 3 {

@@ -17,6 +17,7 @@ import (
 	"github.com/goferry/goferry/internal/service"
 	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/relay"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -188,7 +189,7 @@ func (db *database) tryOpen(options ...option) (bank, error) {
 
 	s.Start(db)
 	db.Cleanup(func() { _ = s.Close(context.Background()) })
-	synctest.Wait()
+	arrange.AwaitFirstSweep()
 	return bank{s, db}, nil
 }
 

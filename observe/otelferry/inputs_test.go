@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -41,7 +41,7 @@ func TestOnlyBadInputsAreCountedAsBad(t *testing.T) {
 	for _, test := range tests {
 		assert.RunInBubble(t, test.name, func(t *testing.T) {
 			l := listen()
-			f := carry(t, ferry.Config{Observer: l.observer(t), Linger: time.Millisecond}, func(_ context.Context, _ string, inputs []string) ([]string, error) {
+			f := carry(t, ferry.Config{Observer: l.observer(t), Linger: arrange.Linger}, func(_ context.Context, _ string, inputs []string) ([]string, error) {
 				return inputs, test.err
 			})
 			l.wantInputs(t, 0, 0)
@@ -59,7 +59,7 @@ func TestTheInputsOfASplitBatchAreCountedOnce(t *testing.T) {
 		write := outbox.New(strings.Clone, echo, outbox.Config{}).Provide(smallTable{outbox.InMemory[string]()})
 
 		var sizes []int
-		f := carry(t, ferry.Config{Observer: l.observer(t), Linger: time.Millisecond}, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
+		f := carry(t, ferry.Config{Observer: l.observer(t), Linger: arrange.Linger}, func(ctx context.Context, _ string, inputs []string) ([]string, error) {
 			sizes = append(sizes, len(inputs))
 			return inputs, assert.Err(write.Call(ctx, inputs[0][:1], inputs))
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 )
 
@@ -66,9 +67,9 @@ func TestStuckMessage(t *testing.T) {
 			}
 			return decide(balance, c)
 		})
-		d.Lanes.Linger = time.Millisecond
+		d.Lanes.Linger = arrange.Linger
 		s := open(t, db, d)
-		inOneBatch(
+		arrange.OneBatch(t,
 			func() { submit(t, s, "a", 0, Deposit{10}, nil) },
 			func() { submit(t, s, "a", 1, Transfer{"b", 1}, nil) },
 			func() { submit(t, s, "a", 2, Transfer{"b", 2}, nil) },

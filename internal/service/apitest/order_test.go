@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
@@ -16,6 +14,7 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/service/memengine"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 // till has a map, which evolve changes in place.
@@ -99,7 +98,7 @@ func TestOrderAfterALostReply_AFailedCommand(t *testing.T) {
 	for name, tt := range tests {
 		assert.RunInBubble(t, name, func(t *testing.T) {
 			d := tills()
-			d.Lanes.Linger = time.Second
+			d.Lanes.Linger = arrange.Linger
 			lossy := faults.New(faults.Plan{Commit: faults.Mix{Lost: faults.Rate{P: 1}}})
 			s := open(t, goferry.WithFaults(goferry.Memory(), lossy), d)
 
@@ -112,18 +111,17 @@ func TestOrderAfterALostReply_AFailedCommand(t *testing.T) {
 				return errors.Join(errs...)
 			}
 
-			var callers sync.WaitGroup
+			var calls []func()
 			for _, requests := range tt.calls {
-				callers.Go(func() {
+				calls = append(calls, func() {
 					if requests[0].ID == "failing" {
 						assert.ErrorIs(t, submit(requests), tt.want)
 					} else {
 						assert.NoError(t, submit(requests))
 					}
 				})
-				synctest.Wait()
 			}
-			callers.Wait()
+			arrange.OneBatch(t, calls...)
 
 			if tt.want == nil {
 				wantTill(t, s, 3, "first", "last", "failing")

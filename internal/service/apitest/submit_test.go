@@ -4,9 +4,7 @@ import (
 	"math"
 	"math/big"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry"
@@ -14,6 +12,7 @@ import (
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 // Law OneResultPerID.
@@ -37,24 +36,14 @@ func TestAnIDKeepsItsAnswer(t *testing.T) {
 	})
 }
 
-// inOneBatch starts the calls in order, without advancing time. The service must linger.
-func inOneBatch(calls ...func()) {
-	var callers sync.WaitGroup
-	for _, call := range calls {
-		callers.Go(call)
-		synctest.Wait()
-	}
-	callers.Wait()
-}
-
 // Law NoOtherCommandsResult.
 func TestMismatch(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := bank()
-		d.Lanes.Linger = time.Second
+		d.Lanes.Linger = arrange.Linger
 		s := open(t, db, d)
 		for range 2 { // First against the batch, then against the log.
-			inOneBatch(
+			arrange.OneBatch(t,
 				func() { submit(t, s, "alice", 1, Deposit{100}, nil) },
 				func() { submit(t, s, "alice", 1, Deposit{999}, goferry.ErrMismatch) },
 				func() { submit(t, s, "alice", 1, Withdraw{100}, goferry.ErrMismatch) },
@@ -133,11 +122,11 @@ func tally() goferry.Definition[map[string]float64, string, string] {
 func TestFailuresSpareTheirNeighbours(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := tally()
-		d.Lanes.Linger = time.Second
+		d.Lanes.Linger = arrange.Linger
 		retried := faults.New(faults.Plan{Commit: faults.Mix{Throttle: faults.Rate{N: 1, M: 2}}})
 		s := open(t, goferry.WithFaults(db, retried), d)
 		for _, word := range []string{"broken", "empty Rejection", "decide panics", "evolve panics", "NaN"} {
-			inOneBatch(
+			arrange.OneBatch(t,
 				func() { submit(t, s, "k", "before "+word, "ok", nil) },
 				func() {
 					_, err := s.Submit(t.Context(), "k", word, word)
@@ -155,7 +144,7 @@ func TestFailuresSpareTheirNeighbours(t *testing.T) {
 func TestUnencodableStatesFailOnlyTheirCommands(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := tally()
-		d.Lanes.Linger = time.Second
+		d.Lanes.Linger = arrange.Linger
 		s := open(t, db, d)
 		var calls []func()
 		for id := range 40 {
@@ -163,7 +152,7 @@ func TestUnencodableStatesFailOnlyTheirCommands(t *testing.T) {
 				func() { submit(t, s, "k", 2*id, "NaN", backends.ErrInvalid) },
 				func() { submit(t, s, "k", 2*id+1, "ok", nil) })
 		}
-		inOneBatch(calls...)
+		arrange.OneBatch(t, calls...)
 		wantState(t, s, "k", map[string]float64{"ok": 40})
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 type raw = json.RawMessage
@@ -152,11 +153,11 @@ func tickets() goferry.Definition[ticket, string, string] {
 func TestUnreadableStatesAreNotStored(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := tickets()
-		d.Lanes.Linger = time.Second
+		d.Lanes.Linger = arrange.Linger
 		s := open(t, db, d)
 		submit(t, s, "k", 1, "reject", ErrLimit)
 		wantPlainJSON(t, logsOf(s), "k")
-		inOneBatch(
+		arrange.OneBatch(t,
 			func() { submit(t, s, "k", 2, "note", goferry.ErrInvalid) },
 			func() { submit(t, s, "k", 3, "open", nil) },
 			func() { submit(t, s, "k", 4, "note", nil) },
@@ -272,13 +273,13 @@ func TestMaxWeightBoundsBatches(t *testing.T) {
 			}
 		}})
 		d := concatenation()
-		d.Lanes.Linger, d.Lanes.MaxWeight = time.Second, 10
+		d.Lanes.Linger, d.Lanes.MaxWeight = arrange.Linger, 10
 		s := open(t, goferry.WithFaults(db, counting), d)
 		var calls []func()
 		for id := range 6 {
 			calls = append(calls, func() { submit(t, s, "k", id, "abc", nil) })
 		}
-		inOneBatch(calls...)
+		arrange.OneBatch(t, calls...)
 		assert.DeepEqual(t, commits.Load(), 3)
 
 		heavy := envelope.Message{To: "receiver", Command: envelope.Value{Data: `"heavier than a batch"`}}
@@ -333,14 +334,14 @@ func sameState[S any](t *testing.T, want S, evolve func(S) S) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		db, d := goferry.Memory(), goferry.Define("same", echo, func(s S, _ int) S { return evolve(s) })
-		d.Lanes.Linger = time.Second
+		d.Lanes.Linger = arrange.Linger
 		s := open(t, db, d)
 		var calls []func()
 		for id := range 3 {
 			submit(t, s, "single", id, 0, nil)
 			calls = append(calls, func() { submit(t, s, "batched", id, 0, nil) })
 		}
-		inOneBatch(calls...)
+		arrange.OneBatch(t, calls...)
 		d.Version = 1
 		wantState(t, s, "single", want)
 		wantState(t, s, "batched", want)
@@ -363,9 +364,9 @@ func TestPreservedStatesAreNotReencoded(t *testing.T) {
 			s.Times[n], maps[fmt.Sprintf("%p", s.Times)] = []time.Time{time.Unix(1, 0).UTC()}, true
 			return s
 		})
-		d.Lanes.Linger = time.Second
+		d.Lanes.Linger = arrange.Linger
 		s := open(t, db, d)
-		inOneBatch(func() { submit(t, s, "k", 1, 1, nil) }, func() { submit(t, s, "k", 2, 2, nil) })
+		arrange.OneBatch(t, func() { submit(t, s, "k", 1, 1, nil) }, func() { submit(t, s, "k", 2, 2, nil) })
 		assert.DeepEqual(t, len(maps), 1)
 	})
 }

@@ -3,13 +3,13 @@ package apitest_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends"
 	"github.com/goferry/goferry/fold"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 // byInitials sums deposits by the first three bytes of a name, which may end in the middle of a character.
@@ -29,11 +29,11 @@ func byInitials() goferry.Definition[map[string]int, Transfer, Transfer] {
 func TestAStateWithInvalidTextIsNotStored(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		d := byInitials()
-		d.Lanes.Linger = time.Second
+		d.Lanes.Linger = arrange.Linger
 		s := open(t, db, d)
 
 		submit(t, s, "k", 1, Transfer{"Zoë", 100}, goferry.ErrInvalid)
-		inOneBatch(
+		arrange.OneBatch(t,
 			func() { submit(t, s, "k", 2, Transfer{"\ufffd", 100}, nil) },
 			func() { submit(t, s, "k", 3, Transfer{"Zoë", 5}, goferry.ErrInvalid) },
 			func() { submit(t, s, "k", 4, Transfer{"\ufffd", 5}, nil) },

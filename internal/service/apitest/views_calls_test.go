@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry"
 	"github.com/goferry/goferry/backends/faults"
 	"github.com/goferry/goferry/internal/assert"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/schedule"
 )
 
@@ -188,7 +189,7 @@ func TestMaxCallsLeavesConcurrencyInForce(t *testing.T) {
 	withMemoryDB(t, func(t *testing.T, db goferry.DB) {
 		p := partnerTaking(time.Millisecond)
 		s := open(t, db, bank(p.single().Concurrency(2).MaxCalls(10)))
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 
 		depositToKeys(t, s, "key", 20, 0)
 		settle(t, s)
@@ -202,7 +203,7 @@ func TestMaxCallsDoesNotCountTheCheckpointOfANewEntry(t *testing.T) {
 		slowCheckpoints := faults.Plan{Clear: faults.Mix{Latency: faults.Latency{Min: time.Second, Max: time.Second}}}
 		p := partnerTaking(0)
 		s := open(t, goferry.WithFaults(db, faults.New(slowCheckpoints)), bank(p.single().MaxCalls(1)))
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 
 		depositToKeys(t, s, "key", 5, 0)
 		synctest.Wait()

@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/internal/base/fair"
 	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/memengine"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -68,7 +69,7 @@ func startBusySink(t *testing.T, latency, handling time.Duration) *busySink {
 	ctx := fair.WithOptions(t.Context(), s.relay.Sweeper, fair.Options{StartsEarly: true})
 	running.Go(func() { _ = s.relay.Sweeper.Run(ctx) }) // It ends only with its context.
 	t.Cleanup(running.Wait)
-	synctest.Wait()
+	arrange.AwaitFirstSweep()
 	return s
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/goferry/goferry/failure"
 	"github.com/goferry/goferry/internal/assert"
 	"github.com/goferry/goferry/internal/service/envelope"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 	"github.com/goferry/goferry/projected"
 	"github.com/goferry/goferry/schedule"
 )
@@ -122,7 +123,7 @@ func (p *process) runSweeper() {
 	var running sync.WaitGroup
 	running.Go(func() { _ = p.Sweeper.Run(p.t.Context()) }) // It ends only with its context.
 	p.t.Cleanup(running.Wait)
-	synctest.Wait()
+	arrange.AwaitFirstSweep()
 }
 
 func TestTheCommittingProcessDeliversFromMemory(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/store/lanedefaults"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 // target is a way to use the library. prepare is called once for each search, and its result once for each history.
@@ -148,7 +148,7 @@ func (w *world) submit(ctx context.Context) []answer {
 }
 
 func (w *world) submitToLanes(ctx context.Context, process batchFunc, batch []input) []answer {
-	config := ferry.Config{MaxBatch: 2 + w.choices.below(3), Linger: time.Millisecond}
+	config := ferry.Config{MaxBatch: 2 + w.choices.below(3), Linger: arrange.Linger}
 	call := func(ctx context.Context, _ string, inputs []input) ([]answer, error) {
 		return process(ctx, inputs)
 	}

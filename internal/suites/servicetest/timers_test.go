@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry"
@@ -16,6 +15,7 @@ import (
 	"github.com/goferry/goferry/internal/service/envelope"
 	"github.com/goferry/goferry/internal/service/memengine"
 	"github.com/goferry/goferry/internal/service/stuck"
+	"github.com/goferry/goferry/internal/testenv/arrange"
 )
 
 // kinds is a database in memory whose engines a test can reach, as ferryctl does.
@@ -77,7 +77,7 @@ func TestAProcessDeletesSlotsWhenItStarts(t *testing.T) {
 		assert.MustErrorIs(s, service.Close(ended), context.Canceled)
 		assert.DeepEqual(s, s.countSlots(), 1)
 		open(s, alarms("bells"))
-		synctest.Wait()
+		arrange.AwaitFirstSweep()
 		assert.DeepEqual(s, s.countSlots(), 0)
 	})
 }
