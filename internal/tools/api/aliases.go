@@ -29,6 +29,23 @@ func onlyMoved(c change, old, now *types.Package) bool {
 	return moved && from == to && constantValue(old, c.name) == constantValue(now, c.name)
 }
 
+// onlyUsesMoved reports whether c is no more than a use of a type that has moved out of another package of current, with
+// an alias left in its place. The changes of that package cover the type itself.
+func onlyUsesMoved(c change, current api) bool {
+	what := qualifiedName.ReplaceAllStringFunc(c.what, func(name string) string {
+		for _, p := range current {
+			local, isOfP := strings.CutPrefix(name, p.Path()+".")
+			if after := definition(p, local); isOfP && after != nil {
+				return after.Pkg().Path() + "." + after.Name()
+			}
+		}
+		return name
+	})
+
+	from, to, _ := strings.Cut(strings.TrimPrefix(what, "changed from "), " to ")
+	return what != c.what && from == to
+}
+
 // header returns the name of a type with its type parameters.
 func header(p *types.Package, name string) string {
 	return types.TypeString(p.Scope().Lookup(name).Type(), types.RelativeTo(p))

@@ -30,6 +30,7 @@ func incompatible(released, current api) (changes []change) {
 			changes = slices.Concat(changes, diff(dir, old, now), diffAliases(dir, old, now), diffConstraints(dir, old, now))
 		}
 	}
+	changes = slices.DeleteFunc(changes, func(c change) bool { return onlyUsesMoved(c, current) })
 	return slices.Compact(changes) // The methods of generic types are reported twice.
 }
 
