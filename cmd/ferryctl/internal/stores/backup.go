@@ -67,12 +67,7 @@ func openTarget(ctx context.Context, db *s3.DB, target string) (save saver, clos
 }
 
 func openPrefix(ctx context.Context, db *s3.DB, address string) (saver, error) {
-	parsed, err := parseS3(address)
-	if err != nil {
-		return nil, err
-	}
-
-	client, err := parsed.client(ctx)
+	parsed, client, err := connectS3(ctx, address)
 	if err != nil {
 		return nil, err
 	}

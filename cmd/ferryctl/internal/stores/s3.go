@@ -54,12 +54,7 @@ func isEndpoint(text string) bool {
 }
 
 func openS3(ctx context.Context, address string, create bool) (*Store, error) {
-	parsed, err := parseS3(address)
-	if err != nil {
-		return nil, err
-	}
-
-	client, err := parsed.client(ctx)
+	parsed, client, err := connectS3(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -80,6 +75,16 @@ func openS3(ctx context.Context, address string, create bool) (*Store, error) {
 			return backUp(ctx, db, target, saved)
 		},
 	}, nil
+}
+
+func connectS3(ctx context.Context, address string) (s3Address, *sdk.Client, error) {
+	parsed, err := parseS3(address)
+	if err != nil {
+		return s3Address{}, nil, err
+	}
+
+	client, err := parsed.client(ctx)
+	return parsed, client, err
 }
 
 // idleConnections is more than a command uses at once. With the SDK's 10, most requests would first open a connection.
