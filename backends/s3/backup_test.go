@@ -141,7 +141,7 @@ func TestABackupLeavesOutWhatNoReadNeeds(t *testing.T) {
 	assert.Equal(t, len(holding(restored, "/parts/")), segments+indexes)
 }
 
-func TestABackupBesideAChoreHasTheKeyAtOneMoment(t *testing.T) {
+func TestExactBackups_BesideAChore(t *testing.T) {
 	expire := func(limit int) func(*testing.T, *fakebucket.Bucket) {
 		return func(t *testing.T, bucket *fakebucket.Bucket) {
 			assert.Value(expireBelow(t.Context(), kindOn(bucket.Do, everyWrite), limit))

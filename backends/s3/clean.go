@@ -22,8 +22,8 @@ const (
 )
 
 // Clean erases what the store no longer needs, in all kinds, and returns how many objects it has removed. If erasure matters
-// to you, run it daily, and after a Delete or an Expire that has failed. Also run it after a restore, which can leave pending
-// keys without the markers by which sweepers find them.
+// to you, run it daily, and after a Delete or an Expire that has failed. It also gives a pending key the marker by which
+// sweepers find it, if that has been lost.
 //
 // A process that crashes between two requests can leave an object with rows that have since been deleted or expired. Clean
 // erases those. A deleted key also leaves a small object with its name. Clean removes that after an hour, but only on a server

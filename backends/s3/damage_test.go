@@ -317,7 +317,7 @@ func TestAPartUnderAnotherNameIsRefused(t *testing.T) {
 	assert.ErrorContains(t, assert.Err(kindOn(bucket.Do, everyWrite).Rows(t.Context(), "k")), "content of another object")
 }
 
-// This is the backup of docs/s3.md. Between its two steps, a larger index replaces those of the copied head.
+// Users hold backups that copied the heads first. Between those two steps, a larger index replaces those of the copied head.
 func TestABackupOfHeadsAndThenPartsIsWhole(t *testing.T) {
 	t.Parallel()
 	bucket := newInstantFake()

@@ -26,7 +26,7 @@
 // The store has been tested on SeaweedFS, MinIO and a fake of S3, and not yet on AWS. MinIO must have only one server pool.
 // On Cloudflare R2, route each key to one process. Google Cloud Storage is not supported.
 //
-// The [manual] has the permissions, the requests and their cost, erasure, and how to restore a store.
+// The [manual] has the permissions, the requests and their cost, erasure, and how to back up and restore a store.
 //
 // [manual]: https://github.com/goferry/goferry/blob/main/docs/s3.md
 package s3

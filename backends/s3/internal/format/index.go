@@ -33,8 +33,7 @@ var errOtherPart = errors.New("it has the content of another object")
 // The header of its object has its ID and its parts, and its one field has the entries in big-endian order.
 type Index struct {
 	Segments []Part
-	// Replaced are the smaller indexes that this one has replaced. They stay as long as their rows, because a backup may
-	// have a head that refers to them.
+	// Replaced are the smaller indexes that this one has replaced. They stay as long as their rows, because a reader may have a head that refers to them.
 	Replaced []Part
 	// entries ascend. Each has the [Digest] of an ID, and in its lowest byte a position in Segments.
 	entries []uint64
