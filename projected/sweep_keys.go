@@ -120,7 +120,7 @@ func (r *sweep[K, ID]) forgetKeysLocked(listingComplete bool) {
 
 // isStaleLocked reports whether the key of e is still idle MaxBackoff after the end of its backoff, with no retry to come.
 func (r *sweep[K, ID]) isStaleLocked(e *keyEntry) bool {
-	return e.state == keyIdle && !e.unfinished && time.Since(r.backoffEndLocked(e)) > r.MaxBackoff
+	return e.state == keyIdle && !e.awaitsRetry() && time.Since(r.backoffEndLocked(e)) > r.MaxBackoff
 }
 
 // backOffLocked counts a failed visit and starts the key's next backoff, which lasts at least retryAfter.

@@ -11,12 +11,18 @@ import (
 // On some stores a listing costs money or quota. Their listings report a pause through the context, and a sweeper
 // without Every then lists only once in that pause, which is the store's pace.
 //
-// Listings are otherwise also what starts a retry. So during such a pause the sweeper visits, about once a second, the
-// keys that it knows to be unfinished: those that one of its visits or a Provided.Call in this process has left
-// pending. Listing more often while there are such keys would let one bad record use up the quota.
+// Listings are otherwise also what starts a retry. So during such a pause the sweeper visits the keys that it knows to
+// be unfinished: those that one of its visits or a Provided.Call in this process has left pending.
+//
+// On Google Sheets, concurrent visits share their requests. If each key were retried at the end of its own backoff, a
+// view that is down would use up the callers' quota. So the keys are retried together, and only a few times.
 
-// pacedIgnoreShareEvery replaces ignoreShareEvery at a store's pace, where eight rounds would take eight minutes.
-const pacedIgnoreShareEvery = 2
+const (
+	// pacedIgnoreShareEvery replaces ignoreShareEvery at a store's pace, where eight rounds would take eight minutes.
+	pacedIgnoreShareEvery = 2
+	// maxPacedFailures is the number of failed visits after which a key is left to the listings. They take about a minute.
+	maxPacedFailures = 7
+)
 
 // storePace collects the pauses that the listings of one [Sweeper.Run] report. A nil *storePace ignores them.
 type storePace struct {
@@ -73,7 +79,7 @@ func (r *sweep[K, ID]) waitForNextRound(pause time.Duration) error {
 
 	nextRound := time.Now().Add(pause)
 	for {
-		step := usualPause()
+		step := r.retryPause()
 		if remaining := time.Until(nextRound); remaining <= step {
 			return schedule.Sleep(r.ctx, remaining)
 		}
@@ -85,13 +91,31 @@ func (r *sweep[K, ID]) waitForNextRound(pause time.Duration) error {
 	}
 }
 
+// retryPause returns the pause before the unfinished keys are queued again. It is about a second, and doubles with each
+// failure of the key that has failed most often. A key that is left to the listings does not delay the others.
+func (r *sweep[K, ID]) retryPause() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	failures := 0
+	for _, e := range r.keys {
+		if e.failures < maxPacedFailures {
+			failures = max(failures, e.failures)
+		}
+	}
+	return usualPause() << failures
+}
+
+// awaitsRetry reports whether the key of e is to be queued again without a listing.
+func (e *keyEntry) awaitsRetry() bool { return e.unfinished && e.failures < maxPacedFailures }
+
 // queueUnfinished queues the unfinished keys that a listing would queue now.
 func (r *sweep[K, ID]) queueUnfinished() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	for key, e := range r.keys {
-		if e.unfinished && e.state == keyIdle && !r.inBackoffLocked(e) {
+		if e.awaitsRetry() && e.state == keyIdle && !r.inBackoffLocked(e) {
 			r.enqueueLocked(key, e)
 		}
 	}

@@ -175,7 +175,7 @@ func TestAtAStoresPaceAVisitIsRetriedWithoutAListing(t *testing.T) {
 			// Each interim report would forget a key that is as stale as this one.
 			s.sweeper.MinBackoff, s.sweeper.MaxBackoff, s.sweeper.Timeout = time.Millisecond, time.Millisecond, 100*time.Millisecond
 
-			s.sweepFor(t, 5*time.Second)
+			s.sweepFor(t, 20*time.Second)
 			s.want(t, 0, 1)
 		})
 	}
@@ -189,7 +189,7 @@ func TestAtAStoresPaceABadRecordBacksOffAndCausesNoListing(t *testing.T) {
 
 		s.sweepFor(t, 10*time.Minute)
 		wantCountIn(t, &s.listings, 9, 11)
-		wantCountIn(t, &s.projections, 17, 32) // About ten until the backoff is a minute, and then one or two a minute.
+		wantCountIn(t, &s.projections, 14, 17) // Seven, and then one for each listing.
 	})
 }
 
