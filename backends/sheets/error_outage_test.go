@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/goferry/goferry/backends/sheets"
 	"github.com/goferry/goferry/backends/sheets/sheetstest"
+	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/internal/assert"
 )
 
@@ -56,6 +58,47 @@ func TestTimeoutsNameTheLastFailure(t *testing.T) {
 				})
 			}
 			callers.Wait()
+		})
+	}
+}
+
+// A deadline may pass just before a batch begins its work, or just after. Each case stretches such a moment.
+func TestATimeoutBetweenBatchesNamesTheLastFailure(t *testing.T) {
+	t.Parallel()
+	const stretch = 30 * time.Second
+	slowStart := ferry.Observer{BatchStarted: func(c ctx, _ ferry.Batch) ctx {
+		time.Sleep(stretch)
+		return c
+	}}
+	slowEnd := ferry.Observer{BatchEnded: func(ctx, ferry.Batch, error) { time.Sleep(stretch) }}
+
+	tests := []struct {
+		name    string
+		config  ferry.Config
+		timeout time.Duration
+	}{
+		{"while a batch is formed", ferry.Config{Linger: stretch}, time.Second},
+		{"as a batch starts", ferry.Config{Observer: slowStart}, time.Second},
+		{"as a batch gives up", ferry.Config{Observer: slowEnd}, 2*time.Minute + time.Second},
+	}
+
+	for _, test := range tests {
+		subtest(t, test.name, one, func(w world) {
+			w.start()
+			q := w.process(func(c *sheets.Config) { c.Ferry = test.config })
+			w.failIf(sheetstest.Unavailable, func(sheetstest.Call) bool { return true })
+			assert.ErrorContains(w, assert.Err(q.ReadTaskQueueStatus(w.Context())), "503")
+
+			go q.Submit(w.Context(), people("a")[0])
+			synctest.Wait()
+
+			limited, cancel := context.WithTimeout(w.Context(), test.timeout)
+			defer cancel()
+			_, err := q.Submit(limited, people("b")[0])
+
+			assert.ErrorContains(w, err, "not sent: context deadline exceeded (the service last failed with HTTP status 503)")
+			assert.ErrorIs(w, err, context.DeadlineExceeded)
+			assert.Equal(w, ferry.NotSent(err), true)
 		})
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/goferry/goferry/ferry"
 	"github.com/goferry/goferry/fold"
-	"github.com/goferry/goferry/internal/base/congestion"
 	"github.com/goferry/goferry/internal/store/lanedefaults"
 	"github.com/goferry/goferry/projected"
 )
@@ -32,7 +31,7 @@ func (q *Queue) Submit(ctx context.Context, tx Transaction) (Outcome, error) {
 	defer q.upkeep.submitting()()
 	out, err := q.lanes.Submit(ctx, tx.copied())
 	if err != nil {
-		return Outcome{}, err
+		return Outcome{}, q.explainTimeout(err)
 	}
 	if out.Result.refused != nil {
 		return Outcome{}, out.Result.refused
@@ -89,8 +88,6 @@ func (q *Queue) newLanes() *ferry.Ferry[string, Transaction, submitted] {
 
 	return ferry.PerKeyWeighed(config, laneOf, Transaction.weight,
 		func(ctx context.Context, id string, txs []Transaction) ([]submitted, error) {
-			defer congestion.Announce(ctx, q.causeOfDelay)()
-
 			if txs[0].isPause() {
 				wait, cancel := patient(closing)
 				defer cancel()
