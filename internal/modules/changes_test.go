@@ -58,7 +58,7 @@ func TestOnlyNewTestsAreRepeated(t *testing.T) {
 		"a/old_test.go":   declare("TestOld", "TestMoved"),
 		"a/sub/p_test.go": declare("TestNew"),
 	})
-	assert.Contains(t, c.must(".ci/stress-new", "HEAD", "3"), "the change adds no test")
+	assert.Contains(t, c.must(".ci/stress-new", "HEAD", "3"), "no test is new since")
 
 	c.write("a/old_test.go", declare("TestOld", "TestNew"))
 	c.commit()

@@ -125,12 +125,12 @@ func TestAReleaseIsCheckedInParts(t *testing.T) {
 func TestAChangedTreeHasPassedNothing(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		change  func(clone)
-		verdict string
+		change       func(clone)
+		ran, verdict string
 	}{
-		"an edit":    {func(c clone) { c.write("go.mod", "module n\n") }, "no result for any commit"},
-		"a new file": {func(c clone) { c.write("new.go", "") }, "no result for any commit"},
-		"a commit":   {func(c clone) { c.write("new.go", ""); c.commit() }, "has passed every stage"},
+		"an edit":    {func(c clone) { c.write("go.mod", "module n\n") }, "", "commit or remove these files"},
+		"a new file": {func(c clone) { c.write("new.go", "") }, "", "commit or remove these files"},
+		"a commit":   {func(c clone) { c.write("new.go", ""); c.commit() }, "a b c", "has passed every stage"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -139,8 +139,8 @@ func TestAChangedTreeHasPassedNothing(t *testing.T) {
 			c.checkRelease("", true)
 
 			test.change(c)
-			ran, verdict := c.checkRelease("", true)
-			assert.Equal(t, ran, "a b c")
+			ran, verdict := c.checkRelease("", test.ran != "")
+			assert.Equal(t, ran, test.ran)
 			assert.Contains(t, verdict, test.verdict)
 		})
 	}
@@ -156,6 +156,36 @@ func TestAStageThatHasSeenAnotherTreeDoesNotCount(t *testing.T) {
 	_, verdict := c.checkRelease("a b", true)
 
 	assert.Contains(t, verdict, "has yet to pass: a b c")
+}
+
+func TestAWholeRunFailsIfAStageDoesNotCount(t *testing.T) {
+	t.Parallel()
+	c := withStages(t, releaseRules, "a", "b", "c")
+	c.write(".cache/b", "touch new.go")
+
+	_, verdict := c.checkRelease("", false)
+	assert.Contains(t, verdict, "has changed during this run")
+}
+
+func TestIgnoringErrorsPassesNoStage(t *testing.T) {
+	t.Parallel()
+	c := withStages(t, releaseRules+"release:\n\t@.ci/stages --resume a b -- c\n", "a", "b", "c")
+	c.write(".cache/b", "false")
+
+	assert.Contains(t, c.must("make", "--ignore-errors", "release"), "under make -i every stage would pass")
+
+	_, verdict := c.checkRelease("", false)
+	assert.Contains(t, verdict, "has yet to pass: b")
+}
+
+func TestMakeTestRefusesWhatWouldTestNothing(t *testing.T) {
+	t.Parallel()
+	repository := clone{t, root}
+
+	for _, packages := range []string{"./schedule/...", "shedule", "schedule failure", "docs/dev"} {
+		assert.Contains(t, repository.mustFail("make", "test", "PKG="+packages), "PKG must be one folder with tests")
+	}
+	assert.Contains(t, repository.mustFail("make", "test", "PKG=", "ARGS=-run TestNothing"), "ARGS needs PKG")
 }
 
 // Whatever a change need not pass, a release must.
