@@ -3,6 +3,7 @@ package s3
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -18,13 +19,17 @@ import (
 // may be the store's own bucket, or one on another server. The prefix has the form of [Config.Prefix].
 //
 // It fails if the prefix has objects, or lies within that of the store. Unlike [Open], it accepts a lifecycle rule that
-// deletes the objects. save retries as the store does, and never replaces an object.
+// deletes the objects. It claims the prefix with an object named "backup", so of two calls at once, one fails. save retries
+// as the store does, and never replaces an object.
 func (d *DB) BackupTarget(
 	ctx context.Context, client *sdk.Client, bucketName, prefix string,
 ) (save func(name string, content []byte) error, err error) {
 	target, err := newDB(client, bucketName, Config{Prefix: prefix, Timeout: d.bucket.Timeout})
 	if err == nil {
 		err = d.checkTarget(ctx, target.bucket)
+	}
+	if err == nil {
+		err = claim(ctx, target.bucket)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("s3: BackupTarget: %w", err)
@@ -56,7 +61,19 @@ func (d *DB) checkTarget(ctx context.Context, target *bucket.Bucket) error {
 	return explainDenial(err, "s3:ListBucket")
 }
 
-var errTaken = errors.New("it exists with other content: another backup is writing there, or the server ignores the case of names")
+// claimName is an object with a random content. It stays, or a backup that has found the prefix empty could still claim it
+// after another has finished. A store ignores it.
+const claimName = "backup"
+
+func claim(ctx context.Context, target *bucket.Bucket) error {
+	err := createExactly(ctx, target, claimName, []byte(rand.Text()))
+	if errors.Is(err, errTaken) {
+		return fmt.Errorf("another backup has taken the prefix %q: choose a new one for each backup", target.Prefix)
+	}
+	return explainDenial(err, "s3:PutObject and s3:GetObject")
+}
+
+var errTaken = errors.New("it exists with other content: another program is writing there, or the server ignores the case of names")
 
 // createExactly succeeds only if the object then has content. After a lost reply, the object that exists is its own.
 func createExactly(ctx context.Context, target *bucket.Bucket, name string, content []byte) error {

@@ -58,18 +58,30 @@ func TestABackupTargetMustBeEmptyAndOutsideTheStore(t *testing.T) {
 	assert.ErrorContains(t, assert.Err(db.BackupTarget(t.Context(), forbidden, "other", "new")), "s3:ListBucket")
 }
 
+// The second has found the prefix empty, and the first then runs to its end.
 func TestTwoBackupsDoNotMixInOneTarget(t *testing.T) {
 	assert.InBubble(t, func(t *testing.T) {
 		source, target := newInstantFake(), newInstantFake()
-		db, engine := process(source.Do, everyWrite), kindOn(source.Do, everyWrite)
-		ids := fill(t, engine, "id", 2, 2)
+		db := process(source.Do, everyWrite)
+		fill(t, kindOn(source.Do, everyWrite), "id", 2, 2)
 
-		first := assert.Value(db.BackupTarget(t.Context(), fakeClient(target.Do), "backups", "goferry"))
-		second := assert.Value(db.BackupTarget(t.Context(), fakeClient(target.Do), "backups", "goferry"))
-		assert.Must(t, db.Backup(t.Context(), first))
+		late := before(target, func(r *http.Request) bool { return r.Method == http.MethodPut }, func() {
+			save := assert.Value(db.BackupTarget(t.Context(), fakeClient(target.Do), "backups", "goferry"))
+			assert.Must(t, db.Backup(t.Context(), save))
+		})
 
-		assert.Value(expireBelow(t.Context(), engine, 1))
-		assert.ErrorContains(t, db.Backup(t.Context(), second), "another backup is writing there")
-		assert.EqualSlices(t, rowIDs(t, target), ids)
+		_, err := db.BackupTarget(t.Context(), fakeClient(late), "backups", "goferry")
+		assert.ErrorContains(t, err, "another backup has taken the prefix")
+		assertSameStore(t, target, source)
 	})
+}
+
+func TestABackupTargetReplacesNoObject(t *testing.T) {
+	t.Parallel()
+	target := newInstantFake()
+	save := assert.Value(process(target.Do, realSize).BackupTarget(t.Context(), fakeClient(target.Do), "backups", "monday"))
+
+	assert.Must(t, save("name", []byte("first")))
+	assert.ErrorContains(t, save("name", []byte("second")), "it exists with other content")
+	assert.Equal(t, string(target.Objects()["monday/name"]), "first")
 }

@@ -90,6 +90,7 @@ func assertSameStore(t *testing.T, got, want *fakebucket.Bucket) {
 	t.Helper()
 	gotObjects, wantObjects := got.Objects(), want.Objects()
 	delete(gotObjects, "goferry/format")
+	delete(gotObjects, "goferry/backup") // The claim of a target.
 
 	assert.EqualSlices(t, slices.Sorted(maps.Keys(gotObjects)), slices.Sorted(maps.Keys(wantObjects)))
 	assert.Equal(t, maps.EqualFunc(gotObjects, wantObjects, bytes.Equal), true)

@@ -120,8 +120,8 @@ func (d *DB) declaration(ctx context.Context, existing bool) (bucket.Object, err
 	// If there are other objects, another process may just have created the store.
 	declaration, err = read()
 	if err == nil && declaration.ETag == "" {
-		err = fmt.Errorf("%w: the object %q is gone, so a lifecycle rule or an unfinished restore may have lost keys too: "+
-			"see docs/s3.md#if-objects-are-missing", ErrUnsafe, d.bucket.Prefix+format.DeclarationName)
+		err = fmt.Errorf("%w: the object %q is gone, so keys may be missing too, as after a lifecycle rule, an unfinished backup "+
+			"or an unfinished restore: see docs/s3.md#if-objects-are-missing", ErrUnsafe, d.bucket.Prefix+format.DeclarationName)
 	}
 	return declaration, err
 }

@@ -54,7 +54,7 @@ func backUpStore(ctx context.Context, s *session) error {
 
 	meter.end()
 	return s.print(out, func(w io.Writer) {
-		fmt.Fprintf(w, "saved %d keys, in %d objects with %d bytes\n", out.Keys, out.Objects, out.Bytes)
+		fmt.Fprintf(w, "keys saved: %d, objects: %d, bytes: %d\n", out.Keys, out.Objects, out.Bytes)
 	})
 }
 

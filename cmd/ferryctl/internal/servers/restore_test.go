@@ -18,20 +18,20 @@ import (
 	"github.com/goferry/goferry/internal/testenv/seaweed"
 )
 
-var withAWSCLI = flag.Bool("awscli", false, "also restore a backup with the AWS CLI, which must be on the PATH")
+var withAWSCLI = flag.Bool("awscli", false, "also run the manual's commands of the AWS CLI, which must be on the PATH")
 
 var (
 	restoredKinds = []string{"wallets", "heads"}
 	restoredKeys  = []string{"ann", "heads", "format", "", "a/../b c*", strings.Repeat("long ", 50)}
 )
 
-// It runs the commands of the manual. It is not parallel, because it sets the environment.
-func TestRestoreWithTheAWSCLI(t *testing.T) {
+// storeForTheAWSCLI returns the manual's store, on a server with its buckets. It sets the environment, so the test cannot
+// be parallel.
+func storeForTheAWSCLI(t *testing.T) *stores.Store {
 	if !*withAWSCLI {
 		t.Skip("it needs the flag -awscli")
 	}
 	assert.Must(t, assert.Err(exec.LookPath("aws")))
-	backUp, restore := manualsCommands(t)
 
 	server, err := seaweed.Start("ledger", "backups")
 	assert.Must(t, err)
@@ -41,10 +41,15 @@ func TestRestoreWithTheAWSCLI(t *testing.T) {
 	t.Setenv("AWS_REGION", "us-east-1")
 	t.Setenv("AWS_ENDPOINT_URL", server.Endpoint())
 
-	live := assert.Value(stores.Open(t.Context(), "s3://ledger/goferry", true))
+	return assert.Value(stores.Open(t.Context(), "s3://ledger/goferry", true))
+}
+
+func TestRestoreWithTheAWSCLI(t *testing.T) {
+	live := storeForTheAWSCLI(t)
+	backUp, restore := manualsCommands(t, "## Backup and restore")
 	fillForARestore(t, live)
 
-	tests := map[string]string{"folder": filepath.Join(t.TempDir(), "monday"), "prefix": "s3://backups/ledger/monday"}
+	tests := map[string]string{"folder": filepath.Join(t.TempDir(), "monday"), "prefix": "s3://backups/ledger/monday/"}
 	for name, target := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv("BACKUP", target)
@@ -69,14 +74,37 @@ func TestRestoreWithTheAWSCLI(t *testing.T) {
 	}
 }
 
-// manualsCommands returns the first two blocks of commands in the section "Backup and restore".
-func manualsCommands(t *testing.T) (backUp, restore string) {
+func TestUndoADeleteWithTheAWSCLI(t *testing.T) {
+	ctx, live := t.Context(), storeForTheAWSCLI(t)
+	list, bringBack := manualsCommands(t, "### Undoing a Delete")
+	t.Chdir(t.TempDir())
+
+	assert.Must(t, shell("aws s3api put-bucket-versioning --bucket ledger --versioning-configuration Status=Enabled"))
+	fillForARestore(t, live)
+
+	wallets := live.Kind("wallets")
+	record, rows := assert.Value(wallets.Read(ctx, "ann")), assert.Value(wallets.Rows(ctx, "ann"))
+	assert.Must(t, wallets.Delete(ctx, "ann", record.Fence))
+
+	// The second version that is listed has the record.
+	const choose = "VERSION=$(sed -n 2p listed | cut -f 1)\n"
+	assert.Must(t, shell("{\n"+list+"} >listed\n"+choose+bringBack))
+	assert.Must(t, shell("ferryctl clean s3://ledger/goferry"))
+
+	wallets = assert.Value(stores.Open(ctx, "s3://ledger/goferry", false)).Kind("wallets")
+	assert.DeepEqual(t, assert.Value(wallets.Read(ctx, "ann")), record)
+	assert.DeepEqual(t, assert.Value(wallets.Rows(ctx, "ann")), rows)
+	assert.Equal(t, assert.Value(wallets.Lag(ctx)).Pending, int64(len(restoredKeys)))
+}
+
+// manualsCommands returns the first two blocks of commands after a heading.
+func manualsCommands(t *testing.T, heading string) (first, second string) {
 	page := assert.Value(os.ReadFile("../../../../docs/s3.md"))
-	_, section, _ := strings.Cut(string(page), "\n## Backup and restore\n")
+	_, section, _ := strings.Cut(string(page), "\n"+heading+"\n")
 
 	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, 2)
-	if len(blocks) < 2 || !strings.HasPrefix(blocks[0][1], "ferryctl backup") {
-		t.Fatal("docs/s3.md has no commands for a backup and a restore")
+	if len(blocks) < 2 {
+		t.Fatalf("docs/s3.md lacks the commands of %q", heading)
 	}
 	return blocks[0][1], blocks[1][1]
 }

@@ -42,10 +42,14 @@ func backUp(ctx context.Context, db *s3.DB, target string, saved func(name strin
 		saved(name, len(content))
 		return nil
 	})
-	if err != nil {
-		return fmt.Errorf("%w\nThe backup is unfinished, and must not be restored. Remove it, and back up to an empty TARGET again", err)
+	if err == nil {
+		return nil
 	}
-	return nil
+
+	if ctx.Err() != nil { // err would blame the key at which the backup has stopped.
+		err = fmt.Errorf("interrupted: %w", ctx.Err())
+	}
+	return fmt.Errorf("%w\nThe backup is unfinished, and must not be restored. The next one needs an empty TARGET", err)
 }
 
 func openTarget(ctx context.Context, db *s3.DB, target string) (save saver, closeTarget func() error, err error) {
@@ -70,6 +74,9 @@ func openPrefix(ctx context.Context, db *s3.DB, address string) (saver, error) {
 	parsed, client, err := connectS3(ctx, address)
 	if err != nil {
 		return nil, err
+	}
+	if !parsed.hasPrefix { // A restore from that address would copy the whole bucket.
+		return nil, errors.New("TARGET needs a prefix, as in s3://backups/ledger/monday")
 	}
 	return db.BackupTarget(ctx, client, parsed.bucket, parsed.prefix)
 }

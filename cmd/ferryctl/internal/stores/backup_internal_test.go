@@ -50,9 +50,10 @@ func TestABackupNeedsToWriteOnlyToItsTarget(t *testing.T) {
 
 	assert.NoError(t, store.Backup(t.Context(), t.TempDir(), ignoreSaved))
 	assert.NoError(t, store.Backup(t.Context(), at("backups/1"), ignoreSaved))
-	assert.Equal(t, len(bucket.Objects()), 4)
+	assert.Equal(t, len(bucket.Objects()), 5) // The backup also has its claim.
 
 	assert.ErrorContains(t, store.Backup(t.Context(), at("protected"), ignoreSaved), "s3:PutObject")
+	assert.ErrorContains(t, store.Backup(t.Context(), at(""), ignoreSaved), "TARGET needs a prefix")
 }
 
 func TestAnInterruptedBackupIsNoStore(t *testing.T) {
@@ -65,7 +66,7 @@ func TestAnInterruptedBackupIsNoStore(t *testing.T) {
 		interrupt()
 
 		assert.ErrorIs(t, err, context.Canceled)
-		assert.ErrorContains(t, err, "The backup is unfinished")
+		assert.ErrorContains(t, err, "interrupted: context canceled\nThe backup is unfinished")
 		assert.ErrorContains(t, store.Backup(t.Context(), target, ignoreSaved), "not empty")
 	}
 

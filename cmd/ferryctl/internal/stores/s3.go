@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,11 @@ import (
 )
 
 // s3Address is a parsed s3://BUCKET/PREFIX?region=NAME&endpoint=URL. Only the bucket is required.
-type s3Address struct{ bucket, prefix, region, endpoint string }
+type s3Address struct {
+	bucket, prefix, region, endpoint string
+
+	hasPrefix bool // Otherwise prefix is the default.
+}
 
 // parseS3 quotes no part of the address in its errors, because a user may have put credentials there.
 func parseS3(address string) (s3Address, error) {
@@ -38,10 +43,8 @@ func parseS3(address string) (s3Address, error) {
 		}
 	}
 
-	parsed := s3Address{u.Host, strings.Trim(u.Path, "/"), parameters.Get("region"), parameters.Get("endpoint")}
-	if parsed.prefix == "" {
-		parsed.prefix = "goferry"
-	}
+	prefix := strings.Trim(u.Path, "/")
+	parsed := s3Address{u.Host, cmp.Or(prefix, "goferry"), parameters.Get("region"), parameters.Get("endpoint"), prefix != ""}
 	if parameters.Has("endpoint") && !isEndpoint(parsed.endpoint) {
 		return s3Address{}, errors.New("the endpoint of the S3 address must be a URL without credentials, such as http://localhost:8333")
 	}

@@ -24,8 +24,8 @@ func TestS3Addresses(t *testing.T) {
 	valid := map[string]s3Address{
 		"s3://ledger":      {bucket: "ledger", prefix: "goferry"},
 		"s3://ledger/":     {bucket: "ledger", prefix: "goferry"},
-		"s3://a.b/shop/1/": {bucket: "a.b", prefix: "shop/1"},
-		"s3://ledger?region=auto&endpoint=http://127.0.0.1:8333": {"ledger", "goferry", "auto", "http://127.0.0.1:8333"},
+		"s3://a.b/shop/1/": {bucket: "a.b", prefix: "shop/1", hasPrefix: true},
+		"s3://ledger?region=auto&endpoint=http://127.0.0.1:8333": {"ledger", "goferry", "auto", "http://127.0.0.1:8333", false},
 	}
 	for address, want := range valid {
 		assert.Equal(t, assert.Value(parseS3(address)), want)
