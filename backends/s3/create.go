@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"github.com/sourcegraph/conc"
-	"github.com/sourcegraph/conc/pool"
 
 	"github.com/goferry/goferry/backends/s3/internal/bucket"
 	"github.com/goferry/goferry/backends/s3/internal/format"
@@ -87,7 +86,7 @@ func (d *DB) readTrial(ctx context.Context, name string) (etag, content string, 
 }
 
 // One race can miss an unsafe server, so there are many: see backends/s3/DESIGN.md#trying-the-server.
-const creationRaces, racers = 16, 4
+const creationRaces, racers = 16, 2
 
 var errCreatedTwice = fmt.Errorf("%w: the server lets several writes with the header If-None-Match create one object, "+
 	"as MinIO does if it has several server pools", ErrUnsafe)
@@ -95,11 +94,7 @@ var errCreatedTwice = fmt.Errorf("%w: the server lets several writes with the he
 // raceCreations fails only if the server acknowledges two creations of one object. No lost reply, resend or throttle can
 // make a sound server do that.
 func (d *DB) raceCreations(ctx context.Context) error {
-	races := pool.New().WithMaxGoroutines(bucket.AtOnce / racers).WithErrors().WithFirstError()
-	for range creationRaces {
-		races.Go(func() error { return d.raceCreation(ctx) })
-	}
-	return races.Wait()
+	return bucket.Each(make([]struct{}, creationRaces), func(struct{}) error { return d.raceCreation(ctx) })
 }
 
 func (d *DB) raceCreation(ctx context.Context) error {

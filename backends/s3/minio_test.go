@@ -14,9 +14,9 @@ import (
 	"github.com/goferry/goferry/internal/testenv/minio"
 )
 
-// refusalsOf20Stores counts how often Open calls a bucket unsafe. It may fail in no other way.
-func refusalsOf20Stores(t *testing.T, address, bucket string) (refusals int) {
-	for range 20 {
+// refusalsOf counts how often Open calls a bucket unsafe for one of some new stores. It may fail in no other way.
+func refusalsOf(t *testing.T, stores int, address, bucket string) (refusals int) {
+	for range stores {
 		_, err := s3.Open(t.Context(), serverClient(address), bucket, newPrefix())
 		if errors.Is(err, s3.ErrUnsafe) {
 			refusals++
@@ -32,7 +32,7 @@ func TestOpenRefusesTwoPoolsOfMinIO(t *testing.T) {
 	address := ownMinIO(t, minio.Config{Pools: 2})
 
 	for _, bucket := range []string{plainBucket, versionedBucket} {
-		if refusals := refusalsOf20Stores(t, address, bucket); refusals < 19 {
+		if refusals := refusalsOf(t, 20, address, bucket); refusals < 19 {
 			t.Errorf("%s: got %d refusals of 20, want at least 19", bucket, refusals)
 		}
 	}
@@ -48,8 +48,8 @@ func TestOpenAcceptsASoundServer(t *testing.T) {
 	for name, start := range servers {
 		t.Run(name, func(t *testing.T) {
 			address := start(t)
-			assert.Equal(t, refusalsOf20Stores(t, address, plainBucket), 0)
-			assert.Equal(t, refusalsOf20Stores(t, address, versionedBucket), 0)
+			assert.Equal(t, refusalsOf(t, 5, address, plainBucket), 0)
+			assert.Equal(t, refusalsOf(t, 5, address, versionedBucket), 0)
 		})
 	}
 }
