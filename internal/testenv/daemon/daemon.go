@@ -67,7 +67,10 @@ func (p *Process) Stop() error {
 }
 
 // Request is one that a server answers with success once it is ready.
-type Request struct{ Method, URL, Body string }
+type Request struct {
+	Method, URL, Body string
+	Header            http.Header
+}
 
 // Await sends each request until it succeeds, for two minutes in all. Its error has the server's log.
 func (p *Process) Await(requests ...Request) error {
@@ -101,6 +104,7 @@ func (r Request) send() error {
 	if err != nil {
 		return err
 	}
+	request.Header = r.Header
 
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
 	reply, err := client.Do(request)

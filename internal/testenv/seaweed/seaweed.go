@@ -86,6 +86,10 @@ func (s *Server) args(dir string) []string {
 	return args
 }
 
+// keepEmptyFolders is the setting that docs/s3.md asks for. Without it, the server can hide an object that is written
+// while it removes that object's empty folder.
+var keepEmptyFolders = http.Header{"Seaweed-X-Amz-Allow-Empty-Folders": {"true"}}
+
 // await creates the buckets, which are folders of the filer, and their volumes. A new server takes 15 seconds for its
 // second volume, and would let the first concurrent writes time out meanwhile.
 func (s *Server) await(buckets []string) error {
@@ -93,10 +97,12 @@ func (s *Server) await(buckets []string) error {
 
 	requests := []daemon.Request{{Method: http.MethodGet, URL: s.Endpoint() + "/status"}}
 	for _, name := range buckets {
-		file := filer + "/buckets/" + name + "/first"
+		folder := filer + "/buckets/" + name
+		file := folder + "/first"
 		requests = append(requests,
 			daemon.Request{Method: http.MethodGet, URL: master + "/vol/grow?count=7&collection=" + name},
 			daemon.Request{Method: http.MethodPut, URL: file, Body: "data"},
+			daemon.Request{Method: http.MethodPut, URL: folder + "?tagging", Header: keepEmptyFolders},
 			daemon.Request{Method: http.MethodDelete, URL: file})
 	}
 	return s.process.Await(requests...)
