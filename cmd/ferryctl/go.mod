@@ -6,10 +6,10 @@ require (
 	github.com/aws/aws-sdk-go-v2 v1.52.2
 	github.com/aws/aws-sdk-go-v2/config v1.33.26
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.10
-	github.com/goferry/goferry v0.0.0-20270110074019-d5c0774c64a9
+	github.com/goferry/goferry v0.0.0-20270110141045-69a5e26b41f3
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270109230612-78bfb43649af
 	github.com/goferry/goferry/backends/postgres v0.0.0-20270110062310-6c8d52921cc3
-	github.com/goferry/goferry/backends/s3 v0.0.0-20270109230612-78bfb43649af
+	github.com/goferry/goferry/backends/s3 v0.0.0-20270110141045-69a5e26b41f3
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20270110032532-85320efb2e25
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
