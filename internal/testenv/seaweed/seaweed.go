@@ -86,8 +86,9 @@ func (s *Server) args(dir string) []string {
 	return args
 }
 
-// keepEmptyFolders is the setting that docs/s3.md asks for. Without it, the server can hide an object that is written
-// while it removes that object's empty folder.
+// keepEmptyFolders avoids a fault of the server that would fail tests at random: it can hide an object that is written while
+// it removes that object's empty folder. The price is that a listing of over 1,000 folders ends early if some are empty, so
+// this is no setting for production.
 var keepEmptyFolders = http.Header{"Seaweed-X-Amz-Allow-Empty-Folders": {"true"}}
 
 // await creates the buckets, which are folders of the filer, and their volumes. A new server takes 15 seconds for its
