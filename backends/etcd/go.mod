@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/etcd
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270110141045-69a5e26b41f3
+	github.com/goferry/goferry v0.0.0-20270110142405-6401ae2eb5df
 	go.etcd.io/etcd/api/v3 v3.7.3
 	go.etcd.io/etcd/client/v3 v3.7.3
 	go.uber.org/zap v1.28.0

@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/mongodb
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270110141045-69a5e26b41f3
+	github.com/goferry/goferry v0.0.0-20270110142405-6401ae2eb5df
 	go.mongodb.org/mongo-driver/v2 v2.11.0
 	golang.org/x/sync v0.25.0
 )

@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/postgres
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270110141045-69a5e26b41f3
+	github.com/goferry/goferry v0.0.0-20270110142405-6401ae2eb5df
 	github.com/jackc/pgx/v5 v5.13.0
 )
 

@@ -6,7 +6,7 @@ require (
 	github.com/aws/aws-sdk-go-v2 v1.52.2
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.10
 	github.com/aws/smithy-go v1.35.1
-	github.com/goferry/goferry v0.0.0-20270110141045-69a5e26b41f3
+	github.com/goferry/goferry v0.0.0-20270110142405-6401ae2eb5df
 	github.com/sourcegraph/conc v0.3.0
 	go.uber.org/goleak v1.3.0
 	pgregory.net/rapid v1.3.0

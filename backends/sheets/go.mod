@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	cloud.google.com/go/auth v0.24.1
-	github.com/goferry/goferry v0.0.0-20270110141045-69a5e26b41f3
+	github.com/goferry/goferry v0.0.0-20270110142405-6401ae2eb5df
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/schollz/progressbar/v3 v3.19.1
 	github.com/urfave/cli/v3 v3.14.0

@@ -3,7 +3,7 @@ module github.com/goferry/goferry/backends/sqlite
 go 1.26.0
 
 require (
-	github.com/goferry/goferry v0.0.0-20270110141045-69a5e26b41f3
+	github.com/goferry/goferry v0.0.0-20270110142405-6401ae2eb5df
 	golang.org/x/sys v0.49.0
 	modernc.org/sqlite v1.62.0
 )

@@ -6,7 +6,7 @@ require (
 	github.com/aws/aws-sdk-go-v2 v1.52.2
 	github.com/aws/aws-sdk-go-v2/config v1.33.26
 	github.com/aws/aws-sdk-go-v2/service/s3 v1.119.10
-	github.com/goferry/goferry v0.0.0-20270110141045-69a5e26b41f3
+	github.com/goferry/goferry v0.0.0-20270110142405-6401ae2eb5df
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270109230612-78bfb43649af
 	github.com/goferry/goferry/backends/postgres v0.0.0-20270110062310-6c8d52921cc3
 	github.com/goferry/goferry/backends/s3 v0.0.0-20270110141045-69a5e26b41f3

@@ -13,7 +13,7 @@ require (
 // Test dependencies.
 require (
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/goferry/goferry v0.0.0-20270110141045-69a5e26b41f3
+	github.com/goferry/goferry v0.0.0-20270110142405-6401ae2eb5df
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270109230612-78bfb43649af
 	go.etcd.io/bbolt v1.5.0
 	go.etcd.io/etcd/client/v3 v3.7.3
