@@ -3,6 +3,9 @@ package bucket
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"hash/crc32"
 	"net/http"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -27,12 +30,20 @@ func (b *Bucket) Put(ctx context.Context, name, etag string, text []byte) (writt
 	return Object{ETag: *reply.ETag, Expires: expires(reply.Expiration)}, unsure, nil
 }
 
+// maxChunkBytes is the largest chunk that MinIO takes. Over TLS the SDK sends a body as one chunk, with its checksum at the
+// end, unless the request already has that checksum.
+const maxChunkBytes = 16 << 20
+
 func (b *Bucket) upload(ctx context.Context, name, etag string, text []byte) (*sdk.PutObjectOutput, error) {
 	request := &sdk.PutObjectInput{Bucket: &b.Name, Key: b.key(name), Body: bytes.NewReader(text)}
 	if etag == "" {
 		request.IfNoneMatch = aws.String("*")
 	} else {
 		request.IfMatch = &etag
+	}
+	if len(text) > maxChunkBytes && b.Client.Options().RequestChecksumCalculation == aws.RequestChecksumCalculationWhenSupported {
+		sum := binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(text))
+		request.ChecksumCRC32 = aws.String(base64.StdEncoding.EncodeToString(sum))
 	}
 
 	reply, err := b.Client.PutObject(ctx, request, ownRetries)
