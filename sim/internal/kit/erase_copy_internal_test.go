@@ -68,8 +68,8 @@ func TestEveryFieldOfAProjectedWriteIsConsidered(t *testing.T) {
 	considered := []string{
 		"Fold", "Pending", "Project", // They are carried over.
 		"Retry", "Reserve", "parking", // The kit has its own schedules and deadlines, and parks with Kit.Park.
-		"Find",                // The kit does not call Await.
-		"awaiters", "tickets", // Processes do not share them.
+		"Find",                            // The kit does not call Await.
+		"awaiters", "sweepers", "tickets", // Processes do not share them.
 		"_",
 	}
 

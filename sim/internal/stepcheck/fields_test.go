@@ -55,8 +55,8 @@ func TestEveryFieldOfAPipelineIsConsidered(t *testing.T) {
 		reflect.TypeOf(write): {
 			"Fold", "Pending", "Project", // They are carried over.
 			"Retry", "Reserve", "parking", // The kit has its own schedules, sets no deadline and parks nothing.
-			"Find",                // The kit does not call Await.
-			"awaiters", "tickets", // Processes do not share them.
+			"Find",                            // The kit does not call Await.
+			"awaiters", "sweepers", "tickets", // Processes do not share them.
 			"_",
 		},
 	}
