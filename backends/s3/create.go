@@ -86,7 +86,7 @@ func (d *DB) readTrial(ctx context.Context, name string) (etag, content string, 
 }
 
 // One race can miss an unsafe server, so there are many: see backends/s3/DESIGN.md#trying-the-server.
-const creationRaces, racers = 16, 2
+const creationRaces, racers = 32, 2
 
 var errCreatedTwice = fmt.Errorf("%w: the server lets several writes with the header If-None-Match create one object, "+
 	"as MinIO does if it has several server pools", ErrUnsafe)
