@@ -9,7 +9,7 @@ require (
 	github.com/goferry/goferry v0.0.0-20270110142405-6401ae2eb5df
 	github.com/goferry/goferry/backends/etcd v0.0.0-20270109230612-78bfb43649af
 	github.com/goferry/goferry/backends/postgres v0.0.0-20270110062310-6c8d52921cc3
-	github.com/goferry/goferry/backends/s3 v0.0.0-20270110142658-d3e1cf764a99
+	github.com/goferry/goferry/backends/s3 v0.0.0-20270110151947-6df87c7a6db7
 	github.com/goferry/goferry/backends/sqlite v0.0.0-20270110032532-85320efb2e25
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rogpeppe/go-internal v1.16.0
