@@ -8,6 +8,7 @@ import (
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/goferry/goferry/backends/s3"
+	"github.com/goferry/goferry/internal/testenv/fakebucket"
 	"github.com/goferry/goferry/outbox"
 )
 
@@ -25,7 +26,10 @@ func book(balance int, d Deposit) (next int, row Row, rejection error) {
 var write = outbox.New(func(d Deposit) string { return d.ID }, book, outbox.Config{})
 
 // yourClient stands for a call of sdk.NewFromConfig.
-func yourClient() *sdk.Client { return fakeClient(newInstantFake().Do) }
+func yourClient() *sdk.Client {
+	bucket := fakebucket.New(fakebucket.Latency{}, 1)
+	return sdk.New(sdk.Options{Region: "us-east-1", BaseEndpoint: new(fakebucket.Endpoint), UsePathStyle: true, HTTPClient: bucket})
+}
 
 func Example() {
 	ctx, client := context.Background(), yourClient()
